@@ -126,7 +126,8 @@ class BackupCommandTest {
     String http = "--server=" + node.running().http();
     assertThat(run("backup", file.toString(), "--topic=none", http))
         .contains("topic none does not exist");
-    assertThat(run("backup", directory.toString(), http)).contains("is not a regular file");
+    assertThat(run("backup", directory.toString(), http)).contains("is not empty");
+    assertThat(run("backup", "/dev/null", http)).contains("is not a regular file");
     assertThat(file).doesNotExist();
     assertThat(run("backup", file.toString(), http)).isEmpty();
     node.stop();

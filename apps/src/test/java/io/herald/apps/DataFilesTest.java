@@ -3,8 +3,8 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.DataDirectory;
-import io.herald.persistence.journal.Restore;
 import io.herald.testkit.Await;
 import io.herald.testkit.DiskTrace;
 import io.herald.testkit.LiveFiles;
@@ -16,6 +16,7 @@ import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
@@ -57,7 +58,7 @@ class DataFilesTest {
       Path file = Files.createDirectory(root.resolve("backups")).resolve("file");
       node.herald("backup", file.toString());
       try (InputStream backup = Files.newInputStream(file)) {
-        Restore.run(backup, root.resolve("restored"), (bytes, total) -> {});
+        Restore.run(backup, root.resolve("restored"), Set.of(), (bytes, total) -> {});
       }
       disk = trace.completed().in(root);
     }

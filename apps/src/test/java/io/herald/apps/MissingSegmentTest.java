@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.FileStatus;
-import io.herald.persistence.journal.Restore;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.backup.Restore;
 import io.herald.testkit.Await;
-import io.herald.testkit.LiveFiles;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -112,14 +113,15 @@ class MissingSegmentTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void aBackupRemembersWhatIsMissing(boolean isOpenSegment) throws Exception {
-    restartWithout(isOpenSegment ? segment(3) : logFile(2, 4));
+  @ValueSource(ints = {2, 3})
+  void aBackupReportsAMissingSegmentAndARestoredNodeWaitsForIt(int number) throws Exception {
+    restartWithout(segment(number));
     Path backup = root.resolve("backup");
-    node.herald("backup", backup.toString());
+    assertThat(node.herald(List.of(1), "backup", backup.toString())).contains("is missing");
     node.stop();
     try (InputStream in = Files.newInputStream(backup)) {
-      Restore.run(in, root.resolve("restored"), (bytes, total) -> {});
+      assertThat(Restore.run(in, root.resolve("restored"), Set.of(), Progress.NONE).damage())
+          .hasSize(1);
     }
 
     node = new NodeUnderTest(root.resolve("restored"), "--segment-bytes=1MiB");
@@ -127,11 +129,8 @@ class MissingSegmentTest {
     try (NsqConnection consumer = node.consumer("t", "c", 10)) {
       assertThat(numbers(finish(consumer, 4))).containsExactly(0, 1, 2, 3);
       assertThat(node.post(409, "/topic/skip-lost?topic=t").path("message").asText())
-          .contains(isOpenSegment ? "an unknown number" : "discard 1 unfinished");
+          .contains(number == 3 ? "an unknown number" : "discard 4 unfinished");
     }
-    assertThat(LiveFiles.below(root.resolve("restored/snapshots")).map(Path::toString))
-        .anyMatch(
-            marker -> marker.matches(isOpenSegment ? ".*\\|3/0+1.exists" : ".*\\|2/0+4.exists"));
   }
 
   @Test

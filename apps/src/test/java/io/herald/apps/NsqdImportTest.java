@@ -10,9 +10,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.apps.nsqd.ImportConflict;
 import io.herald.apps.nsqd.NsqdFixtures;
 import io.herald.apps.nsqd.StartupImport;
+import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.PrivateDirectory;
-import io.herald.persistence.journal.Restore;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
@@ -34,6 +34,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.AfterEach;
@@ -129,7 +130,7 @@ class NsqdImportTest {
     assertThat(choices("imported into another store")).anyMatch(line -> line.contains("rm -f"));
     emptyStore();
     try (InputStream backup = Files.newInputStream(other.resolve("backup"))) {
-      Restore.run(backup, other.resolve("restored"), (bytes, total) -> {});
+      Restore.run(backup, other.resolve("restored"), Set.of(), (bytes, total) -> {});
     }
     shell("mv %s/restored/* %s".formatted(other, data));
     assertThat(choices("imported into another store")).anyMatch(line -> line.contains("mv "));

@@ -155,6 +155,8 @@ class OpenApiTest {
     nsqd.call(200, "GET /message/read?topic=t", "");
     nsqd.call(200, "GET /metrics", "");
     nsqd.call(200, "GET /backup", "");
+    nsqd.call(200, "POST /backup", "");
+    nsqd.call(404, "POST /backup?after=0000000000000001", "");
     nsqd.call(200, "POST /backup/stored?began=1&interval=5s", "");
     nsqd.call(200, "GET /cluster", "");
     nsqd.call(200, "DELETE /backup/stored", "");

@@ -97,7 +97,21 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public InputStream backup(Set<String> topics) {
+  public Points backups() {
+    return new Points() {
+      @Override
+      public InputStream open(Set<String> topics) {
+        return backup(topics);
+      }
+
+      @Override
+      public InputStream follow(OptionalLong previous, byte[] positions) {
+        return new ByteArrayInputStream(positions);
+      }
+    };
+  }
+
+  private static InputStream backup(Set<String> topics) {
     if (topics.contains("endless")) {
       return new InputStream() {
         @Override

@@ -6,6 +6,7 @@ import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.partition.Segment;
 import java.util.Optional;
 import java.util.Set;
@@ -118,6 +119,11 @@ final class FaultyArchive implements SegmentArchive {
             .thenCompose(go -> real.upload(persistenceId, segment, key))
             .whenComplete((uploaded, failure) -> uploads.incrementAndGet())
             .thenCombine(end, (uploaded, done) -> uploaded);
+  }
+
+  @Override
+  public LogSource records(String key, long bytes, String log, long from, long to) {
+    return real.records(key, bytes, log, from, to);
   }
 
   @Override

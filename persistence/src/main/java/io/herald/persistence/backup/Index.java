@@ -96,7 +96,7 @@ final class Index {
     entries()
         .map(Entry::piece)
         .filter(Piece::isDamaged)
-        .forEach(piece -> damage.putIfAbsent(piece.id(), piece.damage()));
+        .forEach(piece -> damage.put(piece.id(), piece.damage()));
     return damage;
   }
 

@@ -118,7 +118,7 @@ public final class PointCheck implements PointSink {
       deleted(id);
     }
     if (piece.isDamaged()) {
-      damage.putIfAbsent(id, piece.damage());
+      damage.put(id, piece.damage());
     }
     if (blocks.hasRemaining()) {
       withRecords.add(id);

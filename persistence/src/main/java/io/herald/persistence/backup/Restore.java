@@ -3,6 +3,7 @@ package io.herald.persistence.backup;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.backup.Index.Entry;
 import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.journal.PinnedLog;
 import io.herald.persistence.journal.RecordFollower.Stored;
 import io.herald.persistence.journal.RestoredStore;
 import io.herald.persistence.partition.ArchivedCopy;
@@ -142,6 +143,11 @@ public final class Restore implements AutoCloseable {
     for (var manifest : check.manifests().entrySet()) {
       leaveArchive(manifest.getKey(), manifest.getValue(), restored);
     }
+    for (String id : damage.keySet()) {
+      if (damage.get(id).equals(PinnedLog.MISSING_END)) {
+        store.markEndMissing(id);
+      }
+    }
     store.complete(point.name());
     return check.result(point);
   }
@@ -187,7 +193,7 @@ public final class Restore implements AutoCloseable {
         throw failure;
       }
       if (piece.isDamaged()) {
-        damage.putIfAbsent(id, piece.damage());
+        damage.put(id, piece.damage());
       }
       applied.put(id, piece);
     }

@@ -16,6 +16,9 @@ import java.util.function.BiConsumer;
  * fails the read if another replica can repair it, and is skipped and described otherwise.
  */
 public final class PinnedLog implements LogSource {
+  /** The {@link #damage} of a segment that has lost an unknown number of events at its end. */
+  public static final String MISSING_END = "its newest file is missing";
+
   private static final int READ_BYTES = 1 << 20;
 
   private final EventLog log;
@@ -135,7 +138,10 @@ public final class PinnedLog implements LogSource {
 
   @Override
   public String damage() {
-    return log.lacksFiles() ? "some of its files are missing" : damage;
+    if (log.lacksFiles()) {
+      return log.lacksItsEnd() ? MISSING_END : "some of its files are missing";
+    }
+    return damage;
   }
 
   @Override

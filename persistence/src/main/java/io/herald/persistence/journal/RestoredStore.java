@@ -94,6 +94,9 @@ public final class RestoredStore implements AutoCloseable {
   }
 
   private void deleteIncomplete() throws IOException {
+    LogDirectories.persistenceIds(data.snapshots()).stream()
+        .filter(LogMarker::isUsedBy) // its end was missing
+        .forEach(logs::remove);
     Set<String> kept = logs.keySet().stream().map(EscapedName::of).collect(Collectors.toSet());
     for (Path parent : List.of(data.journal(), data.snapshots())) {
       for (Path directory : FileStatus.list(parent)) {
@@ -160,6 +163,16 @@ public final class RestoredStore implements AutoCloseable {
       throws IOException {
     unsynced.add(persistenceId);
     logs.get(persistenceId).append(serializerId, event);
+  }
+
+  /** Makes a node treat the end of a segment as missing, as the original node does. */
+  public void markEndMissing(String persistenceId) throws IOException {
+    long next = logs.containsKey(persistenceId) ? logs.get(persistenceId).highest() + 1 : 1;
+    Path marker = LogMarker.path(data, persistenceId, next);
+    LogDirectories.create(DISK, marker.getParent(), persistenceId);
+    DISK.create(marker).close();
+    LogDirectories.syncId(DISK, marker.getParent(), persistenceId);
+    DISK.syncDirectory(marker.getParent());
   }
 
   /** Compresses a log that has all of its events, if that saves space. */

@@ -93,17 +93,13 @@ class AbsentFilesTest {
   }
 
   @Test
-  void keptBatchesAreCountedBackedUpAndPurged() throws IOException {
+  void keptBatchesAreCountedAndPurged() throws IOException {
     Files.move(crash(SEGMENT, store -> {}).getParent(), away);
     RawStore.withoutForce(settings).close();
     var summary = StoreCheck.run(settings.directory(), damage -> {}, new MissingSegments());
     assertThat(summary.waitingBatches()).isEqualTo(3);
 
-    try (RawStore store = RawStore.withoutForce(settings);
-        var backup = new Checkpoint(store.store())) {
-      backup.add(SEGMENT);
-      assertThat(backup.bytes()).isEqualTo(Files.size(kept(SEGMENT).get(0)));
-
+    try (RawStore store = RawStore.withoutForce(settings)) {
       store.store().purgeHere(SEGMENT).join();
       assertThat(kept(SEGMENT)).isEmpty();
     }

@@ -4,25 +4,36 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Durability;
-import io.herald.persistence.LocalBackupPart;
+import io.herald.persistence.backup.BackupPart;
+import io.herald.persistence.backup.BackupSource;
+import io.herald.persistence.backup.BackupStream;
+import io.herald.persistence.backup.LocalBackupPart;
+import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.backup.Restore;
+import io.herald.persistence.journal.BackedUpStore.Partition;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
+import java.util.function.IntConsumer;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,78 +42,182 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/** Backup files of a store without a broker. */
 class BackupTest {
-  private static final String MANIFEST = "manifest|t|1|0";
-  private static final String SEGMENT = "segment|t|1|0|";
-  private static final String CURSOR = "cursor|t|1|0|" + "c".repeat(200); // has an abbreviated name
   private static final int EVENTS = 100;
   private static final int OPENED = 5; // segments in each round
 
   @TempDir Path directory;
 
-  private RawStore open(String name, Durability durability) {
-    return RawStore.withoutForce(RawStore.settings(directory.resolve(name), durability));
+  private BackedUpStore open() {
+    return new BackedUpStore(directory.resolve("data"));
   }
 
-  private static Backup backup(RawStore store, String... topics) {
-    return new Backup(
-        List.of(
-            new LocalBackupPart(
-                store.store(), LocalBackupPart.ofTopics(Arrays.asList(topics)), () -> {})));
+  private static InputStream backup(BackupSource source, String... topics) {
+    return BackedUpStore.backups(source, "site").open(List.of(topics));
   }
 
-  private Path restore(byte[] backup, String name) throws IOException {
-    Path restored = directory.resolve(name);
-    List<Long> left = new ArrayList<>();
-    Restore.run(
-        new ByteArrayInputStream(backup), restored, (bytes, total) -> left.add(total - bytes));
-    assertThat(left).as("its progress").isSortedAccordingTo(Comparator.reverseOrder()).endsWith(0L);
-    return restored;
-  }
-
-  private static void write(RawStore store, String id, long from, long to) {
-    for (long event = from; event <= to; event++) {
-      store.write(id, event, new byte[200]).join();
+  private static byte[] save(BackupSource source) throws IOException {
+    try (InputStream backup = backup(source)) {
+      return backup.readAllBytes();
     }
   }
 
-  /** While the backup is read, the store keeps running and deletes most of the backed-up data. */
+  private PointCheck.Result restore(byte[] backup, String name) throws IOException {
+    return Restore.run(
+        new ByteArrayInputStream(backup), directory.resolve(name), Set.of(), Progress.NONE);
+  }
+
+  private Map<String, String> restored(byte[] backup, String name) throws IOException {
+    assertThat(restore(backup, name).damage()).isEmpty();
+    return BackedUpStore.contents(directory.resolve(name));
+  }
+
+  private static Partition filled(BackedUpStore store, String topic) throws IOException {
+    Partition partition = store.partition(topic);
+    for (int event = 1; event <= 2 * EVENTS; event++) {
+      partition.publish(new byte[200]);
+      store.append(partition.cursor(), new byte[] {(byte) event});
+      if (event == EVENTS) {
+        partition.roll();
+        store.snapshot(partition.cursor(), new byte[9]);
+      }
+    }
+    return partition;
+  }
+
+  /** Reads a backup until its logs are pinned, runs an action, and reads the rest. */
+  private byte[] saveAround(InputStream backup, FileTask action) throws IOException {
+    try (backup) {
+      var saved = new ByteArrayOutputStream();
+      while (!hasLinks()) {
+        int next = backup.read();
+        assertThat(next).as("the backup has pinned its logs").isNotNegative();
+        saved.write(next);
+      }
+      action.run();
+      backup.transferTo(saved);
+      return saved.toByteArray();
+    }
+  }
+
+  private boolean hasLinks() throws IOException {
+    try (var all = Files.walk(directory.resolve("data/trash"))) {
+      return all.anyMatch(Files::isRegularFile);
+    }
+  }
+
   @ParameterizedTest
   @EnumSource(Durability.class)
-  void aBackupContainsTheStoreAsOfItsStart(Durability durability) throws Exception {
-    byte[] saved;
-    try (RawStore store = open("data", durability)) {
-      for (String id : List.of("topic|t", MANIFEST, SEGMENT + 1, SEGMENT + 2, CURSOR)) {
-        write(store, id, 1, EVENTS);
-      }
-      store.store().snapshots().save(CURSOR, RawStore.record(EVENTS, 0, new byte[9]), 1);
-      store.deleteTo(CURSOR, EVENTS / 2);
-      write(store, "topic|other", 1, 1);
-      try (Backup backup = backup(store, "t")) {
-        byte[] header = backup.readNBytes(20); // up to the size
-        write(store, SEGMENT + 2, EVENTS + 1, 2 * EVENTS);
-        store.deleteTo(CURSOR, EVENTS);
-        store
-            .store()
-            .purge(SEGMENT + 1)
-            .toCompletableFuture()
-            .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
-        byte[] rest = backup.readAllBytes();
-        saved = ByteBuffer.allocate(20 + rest.length).put(header).put(rest).array();
-      }
-      assertThat(directory.resolve("data/trash")).isEmptyDirectory();
+  void aPointIsNotAffectedByLaterWritesDeletionsOrCompression(Durability durability)
+      throws Exception {
+    Path data = directory.resolve("data");
+    try (var store =
+        new BackedUpStore(RawStore.withoutForce(RawStore.settings(data, durability)))) {
+      Partition partition = filled(store, "t");
+      Map<String, String> before = store.contents();
+      filled(store, "other");
+
+      byte[] saved =
+          saveAround(
+              backup(store.source(), "t"),
+              () -> {
+                partition.publish(new byte[1]);
+                new LogCompression(store.raw.store(), new Storage.Disk(), () -> false)
+                    .compress(partition.segment(2));
+                store.snapshot(partition.cursor(), new byte[3]);
+                partition.delete();
+              });
+
+      assertThat(data.resolve("trash")).isEmptyDirectory();
+      assertThat(restored(saved, "restored")).isEqualTo(before);
     }
-    Path restored = restore(saved, "restored");
-    assertThat(StoreCheck.run(restored, damage -> {}, new NoContents()).damagedPlaces()).isZero();
-    try (RawStore store = open("restored", durability)) {
-      assertThat(store.useAll()).isEmpty();
-      assertThat(store.store().ids())
-          .containsExactlyInAnyOrder("topic|t", MANIFEST, SEGMENT + 1, SEGMENT + 2, CURSOR);
-      assertThat(store.read(SEGMENT + 1, 1)).hasSize(EVENTS);
-      assertThat(store.read(SEGMENT + 2, 1)).hasSize(EVENTS);
-      assertThat(store.read(CURSOR, 1)).hasSize(EVENTS / 2);
-      assertThat(store.store().snapshots().find(CURSOR, any -> true)).hasSize(1);
-      write(store, SEGMENT + 2, EVENTS + 1, EVENTS + 1);
+  }
+
+  /** Reports each call that waits for other replicas, which precedes each step that pins logs. */
+  private static BackupSource observed(BackedUpStore store, IntConsumer step, List<Boolean> holds) {
+    var replica =
+        new LocalBackupPart.Replica() {
+          private int calls;
+
+          @Override
+          public void catchUp() {
+            step.accept(++calls);
+          }
+        };
+    return new BackupSource() {
+      @Override
+      public List<BackupPart> parts(List<String> topics) {
+        return List.of(new LocalBackupPart(store.raw.store(), Optional.empty(), topics, replica));
+      }
+
+      @Override
+      public void hold(long id, boolean isHeld) {
+        holds.add(isHeld);
+      }
+    };
+  }
+
+  @Test
+  void theCaptureIsRepeatedUnderAHoldIfRetentionRunsAfterTheCursorsWerePinned() throws Exception {
+    try (BackedUpStore store = open()) {
+      Partition partition = filled(store, "t");
+      List<Boolean> holds = new ArrayList<>();
+      var unused = save(observed(store, step -> {}, holds));
+      assertThat(holds).as("an undisturbed point needs no hold").isEmpty();
+
+      IntConsumer finishAndRemove =
+          step -> {
+            if (step == 2) {
+              store.append(partition.cursor(), new byte[1]);
+              partition.removeOldest();
+            }
+          };
+      byte[] saved = save(observed(store, finishAndRemove, holds));
+
+      assertThat(holds).containsExactly(true, false);
+      assertThat(restored(saved, "restored")).isEqualTo(store.contents());
+    }
+  }
+
+  @Test
+  void aHoldDelaysOnlyWhatWasRequestedDuringItAndEndsWhenTheDiskIsLow() {
+    try (BackedUpStore store = open()) {
+      RunningBackups backups = store.raw.store().backups();
+      backups.hold(1, true);
+      CompletableFuture<?> first = backups.afterHolds();
+      backups.hold(2, true);
+      CompletableFuture<?> second = backups.afterHolds();
+
+      backups.hold(1, false);
+      assertThat(first).isDone();
+
+      DiskSpace.of(store.raw.store()).abortBackups();
+      assertThat(second).isDone();
+    }
+  }
+
+  @Test
+  void aDamagedRecordIsReportedByTheBackupAndTheRestoreAndTheRestIsKept() throws Exception {
+    try (BackedUpStore store = open()) {
+      String segment = filled(store, "t").segment(1);
+      Path file = store.raw.log(segment).view().files().get(1).path();
+      store.raw.store().syncAll();
+      byte[] bytes = Files.readAllBytes(file);
+      bytes[bytes.length / 2] ^= 1;
+      Files.write(file, bytes);
+
+      byte[] saved = save(store.source());
+
+      var stream = new BackupStream(new ByteArrayInputStream(saved));
+      assertThat(PointCheck.of(stream, false, Progress.NONE).damage())
+          .isEqualTo(restore(saved, "restored").damage())
+          .singleElement()
+          .asString()
+          .contains(segment, "damaged");
+      try (var copy = new BackedUpStore(directory.resolve("restored"))) {
+        assertThat(copy.raw.read(segment, 1)).hasSize(EVENTS - 1);
+      }
     }
   }
 
@@ -112,51 +227,43 @@ class BackupTest {
   void aBackupRepairsWhatAFailedFsyncHasLostOrFails(boolean keepsFailing) throws Exception {
     Path data = Files.createDirectory(directory.resolve("data"));
     var disk = new PowerCutStorage(data);
+    String cursor = "cursor|t|1|0|c|1";
     byte[] saved;
-    try (var store = new RawStore(RawStore.settings(data, Durability.POWER), disk);
-        Backup backup = backup(store)) {
-      write(store, "topic|t", 1, 2);
+    try (var store =
+        new BackedUpStore(new RawStore(RawStore.settings(data, Durability.POWER), disk))) {
+      store.append(cursor, new byte[200]);
+      store.append(cursor, new byte[200]);
       disk.failForces(keepsFailing ? Integer.MAX_VALUE : 1, true);
-      store.store().syncAll();
-      saved = backup.readAllBytes();
+      store.raw.store().syncAll();
+      saved = save(store.source());
       disk.failForces(0, false);
     }
+
     if (keepsFailing) {
       assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("aborted");
-      return;
-    }
-    restore(saved, "restored");
-    try (RawStore store = open("restored", Durability.POWER)) {
-      assertThat(store.read("topic|t", 1)).hasSize(2);
+    } else {
+      assertThat(restored(saved, "restored").get(cursor)).startsWith("2 records");
     }
   }
 
   /** An Error skips the cleanup, as kill -9 does. */
   @Test
   void anInterruptedRestoreBlocksStartupAndCanBeRetried() throws Exception {
-    byte[] saved;
-    try (RawStore store = open("data", Durability.PROCESS)) {
-      write(store, "topic|t", 1, EVENTS);
-      try (Backup backup = backup(store)) {
-        saved = backup.readAllBytes();
-      }
-    }
-    Path restored = directory.resolve("restored");
-    Restore.Progress kill =
-        (bytes, total) -> {
-          throw new AssertionError("killed");
-        };
-    assertThatThrownBy(() -> Restore.run(new ByteArrayInputStream(saved), restored, kill))
-        .hasMessage("killed");
-    assertThatThrownBy(() -> DataDirectory.open(restored))
-        .hasMessageContaining("herald restore was interrupted");
+    try (BackedUpStore store = open()) {
+      filled(store, "t");
+      byte[] saved = save(store.source());
+      Path restored = directory.resolve("restored");
+      Progress kill = (bytes, total) -> assertThat(bytes).withFailMessage("killed").isZero();
 
-    restore(saved, "restored");
+      assertThatThrownBy(
+              () -> Restore.run(new ByteArrayInputStream(saved), restored, Set.of(), kill))
+          .hasMessage("killed");
 
-    try (RawStore store = open("restored", Durability.PROCESS)) {
-      assertThat(store.read("topic|t", 1)).hasSize(EVENTS);
+      assertThatThrownBy(() -> DataDirectory.open(restored))
+          .hasMessageContaining("herald restore was interrupted");
+      assertThat(restored(saved, "restored")).isEqualTo(store.contents());
+      assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("is not empty");
     }
-    assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("is not empty");
   }
 
   /** Unlike after a crash, a segment missing from its manifest would cause a conflict. */
@@ -164,96 +271,106 @@ class BackupTest {
   void aManifestIsSavedWithExactlyItsSegments() throws Exception {
     int rounds = Volume.of(2, 8, 200);
     var due = new Semaphore(0);
-    try (RawStore store = open("data", Durability.PROCESS)) {
-      store.write(MANIFEST, 1, new byte[1]).join();
-      CompletableFuture<?> partition =
+    try (BackedUpStore store = open()) {
+      Partition partition = store.partition("t");
+      CompletableFuture<?> publisher =
           CompletableFuture.runAsync(
               () -> {
-                for (long segment = 1; segment <= (long) rounds * OPENED; segment++) {
+                for (int segment = 0; segment < rounds * OPENED; segment++) {
                   due.acquireUninterruptibly();
-                  store.write(SEGMENT + segment, 1, new byte[1]).join();
-                  store.write(MANIFEST, segment + 1, new byte[1]).join(); // opens the next one
+                  partition.publish(new byte[1]);
+                  partition.roll();
                 }
               });
       for (int round = 0; round < rounds; round++) {
         due.release(OPENED);
-        byte[] saved;
-        try (Backup backup = backup(store)) {
-          saved = backup.readAllBytes();
-        }
-        restore(saved, "restored" + round);
-        try (RawStore copy = open("restored" + round, Durability.PROCESS)) {
-          long opened = copy.highest(MANIFEST);
-          Set<String> ids = Set.copyOf(copy.store().ids());
-          assertThat(ids).doesNotContain(SEGMENT + (opened + 1));
-          assertThat(ids)
-              .containsAll(LongStream.range(1, opened).mapToObj(each -> SEGMENT + each).toList());
+        var unused = restore(save(store.source()), "restored" + round);
+        try (var copy = new BackedUpStore(directory.resolve("restored" + round))) {
+          long opened = copy.raw.highest(partition.manifest()) / 2;
+          assertThat(copy.raw.store().ids())
+              .doesNotContain(partition.segment(opened + 1))
+              .containsAll(LongStream.range(1, opened).mapToObj(partition::segment).toList());
         }
       }
-      partition.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+      publisher.get(Await.limitMillis(), TimeUnit.MILLISECONDS);
+    }
+  }
+
+  /** Otherwise a slow client would keep deleted messages on the disk. */
+  @Test
+  void sealedSegmentsAreNotPinnedWhileTheyWaitToBeSent() throws Exception {
+    try (BackedUpStore store = open()) {
+      Partition partition = store.partition("t");
+      var noise = new byte[300_000];
+      for (int segment = 0; segment < OPENED; segment++) {
+        new Random(segment).nextBytes(noise);
+        partition.publish(noise);
+        partition.roll();
+      }
+      var saved = new ByteArrayOutputStream();
+      try (InputStream backup = backup(store.source())) {
+        saved.write(backup.readNBytes(noise.length));
+        assertThat(hasLinks()).isFalse();
+        partition.removeOldest();
+        partition.removeOldest();
+        backup.transferTo(saved);
+      }
+
+      assertThat(restored(saved.toByteArray(), "restored")).isEqualTo(store.contents());
     }
   }
 
   /** Otherwise deleting messages would not free any space. */
   @Test
   void aBackupIsAbortedWhenDiskSpaceIsLow() throws Exception {
-    try (RawStore store = open("data", Durability.PROCESS);
-        Backup backup = backup(store)) {
-      for (String id : List.of("topic|t", "topic|u")) { // more than a page each
-        store.write(id, 1, new byte[Checkpoint.PAGE_BYTES]).join();
-      }
-      byte[] header = backup.readNBytes(20);
-      DiskSpace.of(store.store()).abortBackups();
-      Path trash = directory.resolve("data/trash");
-      Await.until("the links are gone", () -> trash.toFile().list().length == 0);
-      byte[] rest = backup.readAllBytes();
-      byte[] saved = ByteBuffer.allocate(20 + rest.length).put(header).put(rest).array();
+    try (BackedUpStore store = open()) {
+      filled(store, "t");
+
+      byte[] saved =
+          saveAround(backup(store.source()), DiskSpace.of(store.raw.store())::abortBackups);
+
       assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("disk is too full");
     }
   }
 
   @Test
   void concurrentBackupsAreLimited() throws Exception {
-    try (RawStore store = open("data", Durability.PROCESS)) {
-      write(store, "topic|t", 1, 1);
-      Deque<Backup> running = new ArrayDeque<>();
+    try (BackedUpStore store = open()) {
+      String manifest = store.partition("t").manifest();
+      Deque<Checkpoint> running = new ArrayDeque<>();
       for (int i = 0; i < Checkpoint.RUNNING_MAX; i++) {
-        running.add(backup(store));
-        running.getLast().readNBytes(20);
+        running.add(new Checkpoint(store.raw.store()));
+        var unused = running.getLast().pin(manifest, 0, 0);
       }
-      byte[] rejected = backup(store).readAllBytes();
+
+      byte[] rejected = save(store.source());
       assertThatThrownBy(() -> restore(rejected, "rejected"))
           .hasMessageContaining("too many backups");
       running.remove().close();
-      restore(backup(store).readAllBytes(), "restored");
-      for (Backup each : running) {
-        each.close();
-      }
+      assertThat(restored(save(store.source()), "restored")).containsKey(manifest);
     }
   }
 
   @Test
   void aBackupInAnotherFormatIsRejected() throws Exception {
     Path target = Files.createDirectory(directory.resolve("target"));
-    for (int format : new int[] {1, 2, 5}) {
-      byte[] header = ByteBuffer.allocate(12).putLong(Backup.MAGIC).putInt(format).array();
-      assertThatThrownBy(() -> restore(header, "target"))
-          .hasMessageStartingWith(
-              "the backup has data format %d, but this release reads 4", format);
-      assertThat(target).isEmptyDirectory();
-    }
+    byte[] header = ByteBuffer.allocate(12).putLong(0x48455241_4C44424BL).putInt(2).array();
+
+    assertThatThrownBy(() -> restore(header, "target"))
+        .hasMessageStartingWith("the backup has format 2, but this release reads 1");
+    assertThat(target).isEmptyDirectory();
   }
 
   @Test
   @Tag("long")
   void aDamagedOrTruncatedBackupIsRejectedAndLeavesNothing() throws Exception {
     byte[] saved;
-    try (RawStore store = open("data", Durability.PROCESS)) {
-      write(store, "topic|t", 1, 10);
-      saved = backup(store).readAllBytes();
+    try (BackedUpStore store = open()) {
+      store.partition("t").publish(new byte[10]);
+      saved = save(store.source());
     }
     Path target = Files.createDirectory(directory.resolve("target"));
-    for (int at = 0; at < saved.length; at += 31) {
+    for (int at = 0; at < saved.length; at += 7) {
       byte[] truncated = Arrays.copyOf(saved, at);
       assertThatThrownBy(() -> restore(truncated, "target"))
           .hasMessage("the backup is incomplete: it is truncated");
@@ -261,25 +378,6 @@ class BackupTest {
       damaged[at] ^= 1;
       assertThatThrownBy(() -> restore(damaged, "target")).hasMessageContaining("backup");
       assertThat(target).isEmptyDirectory();
-    }
-    restore(saved, "target");
-    assertThat(target).isNotEmptyDirectory();
-    assertThatThrownBy(() -> restore(saved, "target")).hasMessageContaining("is not empty");
-  }
-
-  /** Never reports a missing log. */
-  private static final class NoContents implements StoreCheck.Contents {
-    @Override
-    public boolean wants(String persistenceId) {
-      return false;
-    }
-
-    @Override
-    public void read(String persistenceId, long sequenceNr, String manifest, byte[] payload) {}
-
-    @Override
-    public List<String> missing(Predicate<String> exists) {
-      return List.of();
     }
   }
 }

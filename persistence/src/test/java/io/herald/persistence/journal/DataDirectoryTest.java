@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Durability;
+import io.herald.persistence.backup.Restore;
 import io.herald.testkit.Await;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -221,7 +222,7 @@ final class DataDirectoryTest {
     Path kept = foreignFile("journal/2026");
     Files.createFile(root.resolve("restoring"));
     var backup = new ByteArrayInputStream(new byte[0]);
-    assertThatThrownBy(() -> Restore.run(backup, root, (bytes, total) -> {}))
+    assertThatThrownBy(() -> Restore.run(backup, root, Set.of(), (bytes, total) -> {}))
         .hasMessageContaining("has no valid format file");
     assertThat(kept).exists();
   }

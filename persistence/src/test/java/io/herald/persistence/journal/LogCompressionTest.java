@@ -5,10 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Durability;
-import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.journal.RepairReport.Kind;
 import io.herald.testkit.Await;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -236,28 +234,6 @@ class LogCompressionTest {
       assertEvents(store, EVENTS + 2);
     }
     assertThat(verify("data")).isEmpty();
-  }
-
-  @Test
-  void aBackupHasEitherTheOriginalOrTheCompressedFile() throws IOException {
-    try (RawStore store = open("data")) {
-      store.write("manifest|t|1|0", 1, new byte[1]).join();
-      write(store, 1, EVENTS);
-      for (String name : List.of("original", "compressed")) {
-        var part = new LocalBackupPart(store.store(), any -> true, () -> {});
-        try (Backup backup = new Backup(List.of(part))) {
-          byte[] start = backup.readNBytes(20); // takes the checkpoint
-          compress(store, ID);
-          byte[] rest = backup.readAllBytes();
-          byte[] all = ByteBuffer.allocate(20 + rest.length).put(start).put(rest).array();
-          Restore.run(new ByteArrayInputStream(all), root.resolve(name), (bytes, total) -> {});
-        }
-        assertThat(isCompressed(name)).isEqualTo(name.equals("compressed"));
-        try (RawStore restored = open(name)) {
-          assertEvents(restored, EVENTS);
-        }
-      }
-    }
   }
 
   private void flip(String name, int fromEnd) throws IOException {

@@ -4,18 +4,23 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.persistence.journal.Backup;
-import io.herald.persistence.journal.Restore;
+import io.herald.persistence.backup.BackupPart;
+import io.herald.persistence.backup.BackupSource;
+import io.herald.persistence.backup.Restore;
+import io.herald.persistence.journal.BackedUpStore;
 import io.herald.persistence.replicated.replica.RemoteReplica;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
-import java.io.BufferedInputStream;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.ByteBuffer;
+import java.io.SequenceInputStream;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletionException;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -25,7 +30,7 @@ import org.junit.jupiter.api.Test;
 /** Backups, listings and comparisons while groups split and replicas move. */
 @Tag("long")
 class ReadsWhileScalingTest extends ThreeMachines {
-  private static final int HEADER_BYTES = 20;
+  private static final int CHUNKS_UNTIL_PINNED = 3;
 
   private final List<String> ids =
       IntStream.range(0, 6).mapToObj("cursor|orders|1|%d|c|0"::formatted).toList();
@@ -37,7 +42,7 @@ class ReadsWhileScalingTest extends ThreeMachines {
     for (Machine machine : machines) {
       Await.until("it has all logs", () -> machine.store().ids().containsAll(ids));
     }
-    List<Backup.Part> outdated = machines[0].replicas().backupParts();
+    List<BackupPart> outdated = source(0).parts(List.of());
     try (InputStream early = beginBackup(0)) {
       addMachine();
       Await.until(
@@ -49,7 +54,7 @@ class ReadsWhileScalingTest extends ThreeMachines {
           });
       assertComplete(early);
     }
-    assertThatThrownBy(() -> Backup.checkpoint(outdated))
+    assertThatThrownBy(() -> runFirstStep(outdated))
         .isInstanceOfAny(IOException.class, CompletionException.class);
 
     String elsewhere =
@@ -86,18 +91,35 @@ class ReadsWhileScalingTest extends ThreeMachines {
     }
   }
 
-  /** Takes the checkpoints. A stall of the test can make a group unavailable for a moment. */
+  private static void runFirstStep(List<BackupPart> parts) throws IOException {
+    for (BackupPart part : parts) {
+      try (part) {
+        var unused = part.run(BackupPart.Step.SEALED);
+      }
+    }
+  }
+
+  private BackupSource source(int machine) {
+    return Stream.of(machines)
+        .map(each -> each.replicas().startBackups(each.store(), Optional.empty()))
+        .toList()
+        .get(machine);
+  }
+
+  /** Pins the logs. A stall of the test can make a group unavailable for a moment. */
   private InputStream beginBackup(int machine) throws IOException {
     return RemoteReplica.withRetries(
         () -> {
-          var stream = new BufferedInputStream(machines[machine].replicas().backup(List.of()));
-          stream.mark(HEADER_BYTES);
-          if (ByteBuffer.wrap(stream.readNBytes(HEADER_BYTES)).getLong(HEADER_BYTES - Long.BYTES)
-              < 0) {
-            throw new IOException(new String(stream.readAllBytes(), UTF_8));
+          InputStream stream = BackedUpStore.backups(source(machine), "site").open(List.of());
+          var start = new ByteArrayOutputStream();
+          var chunk = new byte[1024];
+          for (int read = 0; read < CHUNKS_UNTIL_PINNED; read++) {
+            start.write(chunk, 0, Math.max(0, stream.read(chunk)));
           }
-          stream.reset();
-          return stream;
+          if (start.toString(UTF_8).contains("quorum")) {
+            throw new IOException(start.toString(UTF_8));
+          }
+          return new SequenceInputStream(new ByteArrayInputStream(start.toByteArray()), stream);
         },
         LIMIT.toNanos(),
         failure -> failure.getMessage().contains("quorum"));
@@ -105,7 +127,7 @@ class ReadsWhileScalingTest extends ThreeMachines {
 
   private void assertComplete(InputStream backup) throws IOException {
     Path restored = directory.resolve("restored" + restores++);
-    Restore.run(backup, restored, (bytes, total) -> {});
+    Restore.run(backup, restored, Set.of(), (bytes, total) -> {});
     assertThat(
             LiveFiles.below(restored.resolve("journal"))
                 .filter(file -> file.toString().endsWith(".log"))

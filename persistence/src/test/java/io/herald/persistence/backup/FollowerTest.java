@@ -1,0 +1,357 @@
+package io.herald.persistence.backup;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
+
+import io.herald.persistence.archive.ObjectStore;
+import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.journal.BackedUpStore;
+import io.herald.persistence.journal.BackedUpStore.Partition;
+import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.testkit.Await;
+import io.herald.testkit.Volume;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Optional;
+import java.util.Random;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** A follower between a store without a broker and a destination in memory. */
+class FollowerTest {
+  private static final Duration LONG = Duration.ofDays(7);
+
+  private final NavigableMap<String, byte[]> objects = new ConcurrentSkipListMap<>();
+  private final Destination destination = destination(new Objects(Integer.MAX_VALUE));
+  private final List<Integer> positionsSent = new ArrayList<>();
+  private final Map<String, Partition> partitions = new TreeMap<>();
+  @TempDir Path directory;
+  private BackedUpStore store;
+  private Backups backups;
+  private int restores;
+
+  /** One process's view of the objects. It is killed at a write, which may still take effect. */
+  private final class Objects implements ObjectStore {
+    private int writesLeft;
+
+    Objects(int writes) {
+      this.writesLeft = writes;
+    }
+
+    private synchronized void write(Runnable change) throws IOException {
+      if (writesLeft-- >= 0) {
+        change.run();
+      }
+      checkIsAlive();
+    }
+
+    private synchronized void checkIsAlive() throws IOException {
+      if (writesLeft < 0) {
+        throw new IOException("killed");
+      }
+    }
+
+    @Override
+    public void put(String key, Content content, Digest digest) throws IOException {
+      try (InputStream in = content.open()) {
+        byte[] bytes = in.readAllBytes();
+        write(() -> objects.put(key, bytes));
+      }
+    }
+
+    @Override
+    public byte[] get(String key, long objectBytes, long position, int bytes) throws IOException {
+      checkIsAlive();
+      byte[] found = Optional.ofNullable(objects.get(key)).orElseThrow(ObjectStore::missing);
+      ObjectStore.checkSize(found.length, objectBytes);
+      return Arrays.copyOfRange(found, (int) position, (int) position + bytes);
+    }
+
+    @Override
+    public void delete(String key) throws IOException {
+      write(() -> objects.remove(key));
+    }
+
+    @Override
+    public Page list(String prefix, Optional<String> token, int objectsMax) throws IOException {
+      checkIsAlive();
+      return new Page(
+          objects.subMap(prefix, prefix + "~").entrySet().stream()
+              .map(each -> new Listed(each.getKey(), each.getValue().length))
+              .toList(),
+          Optional.empty());
+    }
+  }
+
+  private static Destination destination(ObjectStore view) {
+    return new Destination(view, "DEST", Duration.ofMillis(Await.limitMillis()));
+  }
+
+  @BeforeEach
+  void open() {
+    store = new BackedUpStore(directory.resolve("data"));
+    backups = BackedUpStore.backups(store.source(), "site");
+  }
+
+  @AfterEach
+  void close() {
+    store.close();
+  }
+
+  private Follower follower(Duration keep) {
+    return new Follower(destination, Duration.ZERO, Optional.of(keep));
+  }
+
+  private Follower.Stored take(Follower follower) throws IOException {
+    return follower.takePoint(
+        (previous, positions) -> {
+          positionsSent.add(positions.size());
+          return backups.follow(previous, Position.decode(Position.encode(positions)));
+        },
+        Progress.NONE);
+  }
+
+  private Map<String, String> restored(PointKey point) throws IOException {
+    Path target = directory.resolve("restored" + restores++);
+    try (Restore restore = Restore.open(destination, target, Set.of(), false)) {
+      restore.moveTo(point, Progress.NONE);
+      assertThat(restore.complete().damage()).isEmpty();
+    }
+    Map<String, String> contents = BackedUpStore.contents(target);
+    PrivateDirectory.delete(target);
+    return contents;
+  }
+
+  private static byte[] noise(Random random, int bytes) {
+    var noise = new byte[bytes];
+    random.nextBytes(noise);
+    return noise;
+  }
+
+  private void change(Random random) throws IOException {
+    String topic = "t" + random.nextInt(3);
+    Partition partition = partitions.computeIfAbsent(topic, store::partition);
+    store.append(partition.cursor(), noise(random, 20));
+    switch (random.nextInt(12)) {
+      case 0 -> partitions.remove(topic).delete(); // its logs come back with the same IDs
+      case 1, 2 -> partition.roll();
+      case 3 -> partition.removeOldest();
+      case 4, 5 -> store.snapshot(partition.cursor(), noise(random, 50));
+      case 6 -> partition.publish(noise(random, 300_000));
+      case 7 -> partition.publish(new byte[300_000]);
+      default -> partition.publish(noise(random, 100));
+    }
+  }
+
+  @Test
+  void everyListedPointRestoresWhereverTheFollowerAndTheStandbyAreKilled() throws Exception {
+    long seed = Long.getLong("seed", new Random().nextLong());
+    System.out.println("seed " + seed);
+    var random = new Random(seed);
+    Map<Long, Map<String, String>> expected = new HashMap<>();
+    Path standby = directory.resolve("standby");
+    for (int life = 0; life < Volume.of(8, 60, 2000); life++) {
+      // A short time to keep makes nearly every point rewrite packs and expire a chain.
+      Duration keep = random.nextBoolean() ? LONG : Duration.ofMillis(1 + random.nextInt(60));
+      var follower =
+          new Follower(
+              destination(new Objects(random.nextInt(25))), Duration.ZERO, Optional.of(keep));
+      Map<String, String> last = Map.of();
+      try {
+        while (true) {
+          for (int changes = random.nextInt(6); changes > 0; changes--) {
+            change(random);
+          }
+          last = store.contents();
+          expected.put(take(follower).key().id(), last);
+          follower.expire();
+        }
+      } catch (IOException killed) {
+        assertThat(killed).hasMessageEndingWith("killed");
+      }
+      Optional<Head> head = destination.head();
+      if (head.isPresent()) {
+        destination.write(head.get().withFollower(0)); // saves the next one the wait
+      }
+      for (PointKey point : destination.points()) {
+        expected.putIfAbsent(point.id(), last); // it was stored just before the kill
+      }
+      checkPoints(random, expected, standby);
+    }
+  }
+
+  private void checkPoints(Random random, Map<Long, Map<String, String>> expected, Path standby)
+      throws IOException {
+    List<PointKey> points = destination.points();
+    if (points.isEmpty()) {
+      return;
+    }
+    PointKey newest = points.get(points.size() - 1);
+    assertThat(destination.newest()).contains(newest);
+    assertThat(PointCheck.of(destination, Progress.NONE).damage()).isEmpty();
+    for (PointKey point : List.of(points.get(0), points.get(random.nextInt(points.size())))) {
+      assertThat(restored(point)).isEqualTo(expected.get(point.id()));
+    }
+    try (Restore restore = Restore.open(destination, standby, Set.of(), true)) {
+      restore.moveTo(points.get(random.nextInt(points.size())), Progress.NONE);
+      int[] steps = {random.nextInt(4)};
+      Progress kill = (bytes, total) -> assertThat(steps[0]--).isPositive();
+      if (catchThrowable(() -> restore.moveTo(newest, kill)) != null) {
+        return;
+      }
+      var unused = restore.complete();
+    }
+    Path copy =
+        directory.resolve("copy" + restores++); // a node would make it unusable as a standby
+    try (Stream<Path> files = Files.walk(standby)) {
+      for (Path file : files.toList()) {
+        Files.copy(file, copy.resolve(standby.relativize(file)));
+      }
+    }
+    assertThat(BackedUpStore.contents(copy)).isEqualTo(expected.get(newest.id()));
+    PrivateDirectory.delete(copy);
+  }
+
+  @Test
+  void aPointCostsWhatHasChangedAndNothingIsSentTwiceAfterARestart() throws Exception {
+    var random = new Random(1);
+    Partition busy = store.partition("busy");
+    busy.publish(noise(random, 300_000));
+    busy.roll();
+    for (int topic = 0; topic < 100; topic++) {
+      store.partition("idle" + topic).publish(noise(random, 1000));
+    }
+    Follower follower = follower(LONG);
+    assertThat(take(follower).addedBytes()).isGreaterThan(400_000);
+
+    busy.publish(noise(random, 1000));
+    assertThat(take(follower).addedBytes()).isBetween(1000L, 1500L);
+    backups = BackedUpStore.backups(store.source(), "site"); // the node has restarted
+    assertThat(take(follower).addedBytes()).isLessThan(100);
+    follower.release();
+    PointKey last = take(follower(LONG)).key();
+
+    assertThat(last.indexBytes()).isLessThan(100);
+    assertThat(positionsSent).containsExactly(0, 0, 0, 203, 203);
+    assertThat(restored(last)).isEqualTo(store.contents());
+  }
+
+  @Test
+  void deletedMessagesLeaveTheDestinationOnceTheirPointsHaveExpired() throws Exception {
+    var random = new Random(1);
+    store.partition("idle").publish(noise(random, 10)); // shares a pack with the other
+    Partition deleted = store.partition("deleted");
+    deleted.publish(noise(random, 100_000));
+    Follower follower = follower(Duration.ofMillis(20));
+    PointKey first = take(follower).key();
+    deleted.delete();
+
+    Await.until(
+        "its objects are gone",
+        () -> {
+          var unused = take(follower);
+          follower.expire();
+          return objects.values().stream().allMatch(object -> object.length < 100_000);
+        });
+
+    assertThat(destination.points()).doesNotContain(first);
+    assertThat(restored(destination.points().get(0))).isEqualTo(store.contents());
+  }
+
+  @Test
+  void theLastPointBeforeAnOutageIsKeptAndASupersededSiteExpiresNothing() throws Exception {
+    store.partition("t");
+    Duration keep = Duration.ofMillis(20);
+    Follower follower = follower(keep);
+    PointKey before = take(follower).key();
+    Await.until(
+        "the outage is over",
+        () -> System.currentTimeMillis() > before.endedMillis() + 2 * keep.toMillis());
+    PointKey after = take(follower).key();
+    follower.expire();
+    assertThat(destination.select(Optional.of(Instant.ofEpochMilli(after.endedMillis() - 1))))
+        .isEqualTo(before);
+
+    assertThat(destination.promote()).isEqualTo(after);
+    Await.until(
+        "later points exist",
+        () -> take(follower).key().endedMillis() > after.endedMillis() + 3 * keep.toMillis());
+    follower.expire();
+
+    assertThat(destination.points()).startsWith(before, after);
+    assertThat(destination.promote()).as("every directory gets the same point").isEqualTo(after);
+  }
+
+  @Test
+  void verificationAndRestoreNameAnyObjectThatIsFlippedTruncatedOrDeleted() throws Exception {
+    var random = new Random(1);
+    Partition partition = store.partition("t");
+    Follower follower = follower(LONG);
+    for (int point = 0; point < 3; point++) {
+      partition.publish(noise(random, 1000));
+      store.append(partition.cursor(), noise(random, 10));
+      var unused = take(follower);
+    }
+    for (String key : List.copyOf(objects.keySet())) {
+      byte[] intact = objects.get(key);
+      byte[] flipped = intact.clone();
+      flipped[flipped.length / 2] ^= 1;
+      String name = key.startsWith(PointKey.PREFIX) ? key.substring(0, key.indexOf('-')) : key;
+      for (byte[] damaged : Arrays.asList(flipped, Arrays.copyOf(intact, 9), new byte[0], null)) {
+        objects.compute(key, (same, old) -> damaged);
+        assertThatThrownBy(() -> PointCheck.of(destination, Progress.NONE))
+            .hasMessageContaining(name);
+        assertThatThrownBy(() -> restored(destination.select(Optional.empty())))
+            .hasMessageContaining(name);
+      }
+      objects.put(key, intact);
+    }
+
+    partition.delete(); // its objects now belong only to older points
+    PointKey newest = take(follower).key();
+    String old = objects.firstKey();
+    objects.remove(old);
+    assertThat(PointCheck.of(destination, Progress.NONE).damage())
+        .singleElement()
+        .asString()
+        .contains(old);
+    objects.remove(Destination.HEAD);
+    assertThat(destination.select(Optional.of(Instant.MAX))).isEqualTo(newest);
+  }
+
+  @Test
+  void aDestinationBelongsToOneSiteAndOneFollower() throws Exception {
+    store.partition("t");
+    Follower first = follower(LONG);
+    PointKey stored = take(first).key();
+
+    Backups original = backups;
+    backups = BackedUpStore.backups(store.source(), "wiped");
+    assertThatThrownBy(() -> take(first)).hasMessageContaining("belongs to site wiped");
+    assertThat(destination.points()).containsExactly(stored);
+    backups = original;
+
+    Follower second = follower(LONG);
+    var unused = take(second); // after waiting in vain for a sign of life
+    assertThatThrownBy(() -> take(first)).hasMessageContaining("another herald backup");
+    assertThat(destination.points()).hasSize(2);
+  }
+}
