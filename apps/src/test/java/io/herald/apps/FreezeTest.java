@@ -47,19 +47,23 @@ class FreezeTest {
   @Test
   void aBackupAfterTheFreezeHasEveryFinishAndDeadLetter() throws Exception {
     node.post("/channel/config" + CHANNEL + "&max-attempts=1&dead-letter-topic=dead");
-    for (String body : List.of("finished", "dead", "waiting")) {
+    for (String body : List.of("polled", "finished", "dead", "waiting")) {
       node.publish("t", body);
     }
+    String receipt =
+        node.post("/channel/receive" + CHANNEL + "&max=1").at("/messages/0/receipt").asText();
     try (NsqConnection consumer = node.consumer("t", "c", 2)) {
       ReceivedMessage finished = next(consumer);
       ReceivedMessage dead = next(consumer);
       var command = CompletableFuture.supplyAsync(() -> node.herald("cluster", "freeze"));
       assertThat(node.post(503, "/cluster/freeze").toString())
-          .contains("FREEZE_PENDING", "channel t/c has 2 messages in flight");
+          .contains("FREEZE_PENDING", "channel t/c has 3 messages in flight");
       node.publish(503, "t", "late");
+      node.post("/channel/finish" + CHANNEL, receipt);
       consumer.fin(finished.id());
       consumer.req(dead.id(), Duration.ZERO);
       assertThat(command.join()).contains("The site is frozen.");
+      assertThat(node.post(503, "/channel/redrive" + CHANNEL).toString()).contains(REJECTION);
       node.herald("backup", directory.resolve("backup").toString());
     }
     node.stop();
@@ -83,11 +87,11 @@ class FreezeTest {
     node.publish("volatile%23ephemeral", "does not delay the freeze");
     node.herald("cluster", "freeze");
     node.restart();
-    node.post("/cluster/freeze");
     assertThat(directory.resolve("data").toFile().list()).isSubsetOf(DataDirectory.NAMES);
     assertThat(node.get(503, "/ready").toString()).contains(REJECTION);
     assertThat(node.herald(List.of(4), "status")).contains("The site is frozen.");
     expectRejections();
+    node.post("/cluster/freeze");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
       assertThat(consumer.delivery(Await.shortTimeout())).isEmpty();
       node.herald("cluster", "unfreeze");

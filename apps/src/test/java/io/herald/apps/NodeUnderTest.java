@@ -112,6 +112,10 @@ final class NodeUnderTest {
     return send(status, request(target).POST(BodyPublishers.noBody()));
   }
 
+  void post(String target, String body) throws Exception {
+    send(200, request(target).POST(BodyPublishers.ofString(body)));
+  }
+
   void delete(String target) throws Exception {
     send(200, request(target).DELETE());
   }

@@ -44,6 +44,7 @@ class MessageSerializabilityTest {
           "TopicProtocol$Demand",
           "TopicProtocol$Release",
           "ChannelProtocol$Ask",
+          "ChannelProtocol$CheckFreeze",
           "ChannelProtocol$Close",
           "ChannelProtocol$CloseIfUnused",
           "ChannelProtocol$Drop",
