@@ -6,7 +6,10 @@ import java.util.stream.Stream;
 /** Why a channel is not delivering the waiting messages of a partition at this moment. */
 @SuppressWarnings("EnumOrdinal") // the ordinal only selects a bit that is never persisted
 public enum Obstacle {
-  /** The channel is paused, is starting, is moving to another node, or cannot store its cursor. */
+  /**
+   * The channel is paused or frozen, is starting, is moving to another node, or cannot store its
+   * cursor.
+   */
   SUSPENDED,
   /** Reading the messages from the store or the archive has failed. */
   UNREADABLE,

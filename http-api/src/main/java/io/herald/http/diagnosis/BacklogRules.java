@@ -280,7 +280,7 @@ record BacklogRules(ChannelState state, Instant now) {
           hasUnavailablePartitions()
               ? "is unavailable in %d of its %d partitions, which no responding node leads"
                   .formatted(state.missingPartitions(), state.totalPartitions())
-              : has + ", because a partition is not ready or cannot write to the store";
+              : has + ", because a partition is frozen, is not ready or cannot write to the store";
       case TOPIC_PAUSED -> has + ", because its topic is paused";
       case PAUSED -> "is paused, with " + messages + " waiting";
       case DEAD_LETTERS -> "has " + count(waiting, "dead letter");
