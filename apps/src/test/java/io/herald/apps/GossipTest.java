@@ -47,6 +47,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -202,7 +203,7 @@ class GossipTest {
             .mapToObj(each -> RaftMember.parse(each + "@" + addresses.get(each)))
             .toList();
     DiskIdentity.of(founders.get(index), 0)
-        .in(new DiskIdentity.Cluster("herald/0", 4, founders, 0))
+        .in(new DiskIdentity.Cluster("herald/0", 4, founders, 0, Optional.empty()))
         .write(Files.createDirectory(data.resolve("raft")));
     return data;
   }

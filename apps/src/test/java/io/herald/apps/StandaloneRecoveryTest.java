@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -114,7 +115,7 @@ class StandaloneRecoveryTest {
     Files.delete(data.resolve("clean")); // it lists the logs
     List<RaftMember> all = Stream.of("1@a:1", "2@b:1", "3@c:1").map(RaftMember::parse).toList();
     DiskIdentity.of(all.get(0), 1)
-        .in(new DiskIdentity.Cluster("test", KEYS.groups(), all, 0))
+        .in(new DiskIdentity.Cluster("test", KEYS.groups(), all, 0, Optional.empty()))
         .releasing(ABSENT)
         .write(Files.createDirectory(data.resolve("raft")));
   }

@@ -37,8 +37,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * The backup of one node becomes a replicated cluster of three, which then loses that node. A node
- * without a quorum tells its clients why it waits.
+ * The backup of one node, restored three times, becomes a replicated cluster of three, which then
+ * loses that node. A node without a quorum tells its clients why it waits.
  */
 @Tag("long")
 @HeraldOnly("keeps messages on one machine")
@@ -46,6 +46,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ReplicatedClusterTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final Pattern READY = Pattern.compile("(?m)^READY");
+  private static final String NO_SEEDS = "a new cluster needs a response from every seed";
   private static final int MESSAGES = 10;
   private static final int PARTITIONS = 5;
 
@@ -74,7 +75,7 @@ class ReplicatedClusterTest {
     try (ClusterConsumer consumer = new ClusterConsumer(third.tcp, "t", "c", MESSAGES)) {
       assertThat(consumer.finishUntil(acknowledged, ReceivedMessage::text)).isEqualTo(acknowledged);
     }
-    // Nodes that only replicated the backup must also treat it as restored.
+    // The cluster, not each node's mark, now records that the data was restored.
     assertThat(nextOffsets(third))
         .zipSatisfy(issued, (next, before) -> assertThat(next).isGreaterThan(before));
 
@@ -100,31 +101,37 @@ class ReplicatedClusterTest {
     }
     List<Long> issued = nextOffsets(first);
     first.kill9();
+    first.startReplicated();
+    first.process.awaitLine(Pattern.compile(NO_SEEDS), LIMIT); // the others might have a cluster
+    assertThat(first.dataPath().resolve("raft")).as("it can still run alone").doesNotExist();
+    first.kill9();
     WorkDirectory.delete(first.dataPath());
-    HeraldTool.run("restore", backup.toString(), "--data-path=" + first.dataPath());
+    for (Node node : nodes) {
+      HeraldTool.run("restore", backup.toString(), "--data-path=" + node.dataPath());
+    }
     return issued;
   }
 
   private void formCluster() throws Exception {
-    String reason = "a new cluster needs a response from every seed";
-    second.startReplicated();
-    second.expectRejections(reason);
+    second.startReplicated(); // it keeps its point across the restart below
+    second.expectRejections(NO_SEEDS);
     for (String check : List.of("/verify", "/verify/replicas?start=true")) {
       HttpProbe.Response rejection = second.http.get(check);
-      assertThat(rejection.text()).contains(reason);
+      assertThat(rejection.text()).contains(NO_SEEDS);
       assertThat(rejection.status()).isEqualTo(503);
     }
     second.drain();
 
     first.startReplicated();
-    first.process.awaitLine(Pattern.compile(reason), LIMIT); // the others might have a cluster
-    assertThat(first.dataPath().resolve("raft")).doesNotExist();
     second.startReplicated();
     third.startReplicated();
     for (Node node : nodes) {
       node.process.awaitLine(READY, LIMIT);
       node.await(() -> node.http.get("/ready").status() == 200);
       assertThat(node.dataPath().toFile().list()).isSubsetOf(DataDirectory.NAMES);
+      assertThat(node.process.output())
+          .contains("with the data of backup point")
+          .doesNotContain("is catching up");
     }
   }
 

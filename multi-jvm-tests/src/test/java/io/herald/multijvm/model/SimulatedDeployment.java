@@ -601,7 +601,11 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     growDisks();
     bucket.objects().putAll(objects);
     for (Machine machine : nodes.subList(1, nodes.size())) {
-      StoreFiles.wipe(machine.disk);
+      if (nodes.indexOf(machine) <= backup.length % nodes.size()) { // varies without a random draw
+        StoreFiles.restore(machine.disk, backup);
+      } else {
+        StoreFiles.wipe(machine.disk);
+      }
     }
     StoreFiles.restore(nodes.get(0).disk, backup);
     startAll();

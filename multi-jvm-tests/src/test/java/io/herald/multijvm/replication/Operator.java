@@ -364,7 +364,8 @@ final class Operator {
             .toList();
     SimulatedDisk source = isRestored ? disk : first.disk.copy();
     for (Machine machine : cluster.machines) {
-      machine.replaceDisk(machine == first ? source : cluster.newDisk());
+      boolean hasPoint = isRestored && cluster.random.nextInt(4) > 0;
+      machine.replaceDisk(machine == first ? source : hasPoint ? disk.copy() : cluster.newDisk());
       machine.downUntil = cluster.now() + SECOND;
     }
     Map<Log, Content> contents = new HashMap<>();

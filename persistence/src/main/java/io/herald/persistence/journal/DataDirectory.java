@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
  *   DIR/lock                            held by FileChannel.tryLock; contains the owner's PID as text
  *   DIR/format                          the data format version, at most {@value #FORMAT}, as text
  *   DIR/restoring                       exists during a restore and blocks startup
- *   DIR/restored                        its mtime is the time of the last restore; see {@link RestoreMark}
+ *   DIR/restored                        the time and point of the last restore; see {@link RestoreMark}
  *   DIR/clean                           exists after a clean shutdown; see {@link CleanMark}
  *   DIR/journal/NAME/FIRST.log .idx     events, see {@link LogFile}; NAME: see {@link EscapedName}
  *   DIR/journal/NAME/FIRST.skip         marks FIRST.log as incompressible; see {@link LogCompression}

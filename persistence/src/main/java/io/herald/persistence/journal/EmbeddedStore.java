@@ -135,6 +135,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       }
       if (replication.isEmpty()) {
         checkHasJournal(data);
+        RestoreMark.forgetPoint(data.path());
       }
       for (Path directory :
           List.of(data.journal(), data.commit(), data.snapshots(), data.trash())) {

@@ -212,8 +212,12 @@ record GroupMembership(
     }
   }
 
-  /** Creates, joins or deletes local replicas as needed. A failure affects only its own group. */
-  void update() {
+  /**
+   * Creates, joins or deletes local replicas as needed. A failure affects only its own group.
+   *
+   * @param defersDeletion see {@link LocalReplica#update}
+   */
+  void update(boolean defersDeletion) {
     for (LocalReplica group : groups) {
       try {
         if (group.isSuperseded()) {
@@ -237,7 +241,8 @@ record GroupMembership(
             () ->
                 replicas(
                     statuses.fetch(others.stream().map(replica -> replica.self().node()).toList()),
-                    group));
+                    group),
+            defersDeletion);
         if (group.isMember()) {
           removeSurplus(group);
         }

@@ -8,6 +8,7 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import io.herald.persistence.replicated.membership.DiskIdentity.Restored;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.replica.LocalReplica;
@@ -46,6 +47,7 @@ final class JoinTask {
   private final List<LocalReplica> groups;
   private final RaftLeadership leadership;
   private final PeerStatuses statuses;
+  private final Optional<Restored> restored; // as of the start
   private final TaskThreads thread = TaskThreads.single("herald-replica-join");
   private final LogLimit joinLog = new LogLimit(Duration.ofMinutes(1));
   private int runs;
@@ -69,6 +71,7 @@ final class JoinTask {
     this.groups = members.groups();
     this.leadership = members.leadership();
     this.statuses = members.statuses();
+    this.restored = identity.current().restored();
   }
 
   void start() {
@@ -89,7 +92,8 @@ final class JoinTask {
     try {
       Optional<String> fatalReason = groups.isEmpty() ? enter() : Optional.empty();
       if (!groups.isEmpty()) {
-        members.update();
+        // Deleting the other nodes' share of a backup would make the start time grow with its size.
+        members.update(restored.isPresent() && !startup.isComplete());
         split();
         fatalReason = startup.isAdmitted() ? Optional.empty() : discover();
       }
@@ -149,6 +153,15 @@ final class JoinTask {
       return entry.isFatal() ? Optional.of(entry.reason()) : Optional.empty();
     }
     identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
+    restored.ifPresent(
+        from ->
+            LOG.info(
+                identity.current().bootstraps()
+                    ? "This node bootstraps cluster {} with the data of backup point {}"
+                    : "Cluster {} has already started from backup point {}; this node joins it,"
+                        + " and continues with the cluster's current data",
+                entry.cluster().get().id(),
+                from.point()));
     var unused = statuses.fetch(answers.keySet());
     statuses.announce();
     return Optional.empty();

@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -63,7 +64,7 @@ class ExpandedEntriesTest {
             .toList();
     DiskIdentity own =
         DiskIdentity.of(members.get(0), 1 << 20)
-            .in(new DiskIdentity.Cluster("test", 4, members, 0));
+            .in(new DiskIdentity.Cluster("test", 4, members, 0, Optional.empty()));
     var identity = new StoredIdentity(directory, own, () -> {});
     int number = identity.map().keys().groupOf(ID);
     var keys = new GroupKeys(identity, number);

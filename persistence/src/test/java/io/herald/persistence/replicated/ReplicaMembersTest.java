@@ -4,9 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
+import io.herald.persistence.replicated.replica.AppliedState;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import java.io.IOException;
@@ -30,6 +32,7 @@ import org.junit.jupiter.api.Test;
 /** Adding and removing machines and disks. */
 @Tag("long")
 class ReplicaMembersTest extends ThreeMachines {
+  private static final int POINT_LOGS = 20;
 
   @Test
   void aMachineWhoseDiskIsLostCopiesTheStoreOfAnother() throws Exception {
@@ -121,6 +124,86 @@ class ReplicaMembersTest extends ThreeMachines {
     for (Machine machine : machines) {
       awaitEvents(machine, "one", "three", "four");
     }
+  }
+
+  @Test
+  void fiveDisksWithTheSamePointBootstrapTogether() throws Exception {
+    Optional<String> original = machines[0].replicas().clusterId();
+    createPoint();
+    while (members.size() < 5) {
+      members.add(new Endpoint("127.0.0.1", FreePort.pairOnLoopback().getPort()));
+    }
+    machines = new Machine[5];
+    restoreAndWait(0);
+    assertAlone(0, "one"); // a node that has not joined can still become standalone
+    assertThat(directory.resolve("node0").resolve(RestoreMark.FILE)).isEmptyFile();
+    restoreAndWait(0);
+    for (int i = 1; i < 5; i++) {
+      restore(i, "p");
+    }
+
+    for (int i = 4; i >= 0; i--) {
+      start(i);
+    }
+    awaitAll();
+    assertThat(machines[0].replicas().clusterId()).isPresent().isNotEqualTo(original);
+    Await.until(
+        "three machines keep each log",
+        LIMIT,
+        () -> IntStream.range(0, 5).map(this::logCount).sum(),
+        count -> count == 3 * POINT_LOGS);
+    for (int i = 0; i < 5; i++) {
+      assertThat(directory.resolve("node" + i).resolve(RestoreMark.FILE)).doesNotExist();
+      for (Path group : groups(i)) {
+        assertThat(AppliedState.read(group).catchUpIndex()).as("nothing is copied").isNegative();
+      }
+    }
+    store(2, "two");
+    replaceWithRestoredDisks((home(ID) + 1) % 5, home(ID));
+  }
+
+  /** A disk with the cluster's point may come later, but not one with another point. */
+  private void replaceWithRestoredDisks(int other, int replica) throws Exception {
+    long restoredMillis = machines[other].replicas().restoredMillis();
+    stop(replica);
+    restore(replica, "q");
+    start(replica);
+    assertThatThrownBy(this::awaitAll).hasMessageContainingAll("point q", "started from p");
+    assertThat(logCount(replica)).isEqualTo(POINT_LOGS);
+
+    stop(replica);
+    restore(replica, "p");
+    start(replica);
+    awaitAll();
+    storeOn(replica, ID, 3, "three");
+    awaitEvents(machines[replica], "one", "two", "three");
+    assertThat(machines).allMatch(each -> each.replicas().restoredMillis() == restoredMillis);
+  }
+
+  private void restore(int machine, String point) throws IOException {
+    PrivateDirectory.delete(directory.resolve("node" + machine));
+    copy("point", "node" + machine);
+    RestoreMark.write(directory.resolve("node" + machine), point);
+  }
+
+  private void restoreAndWait(int machine) throws Exception {
+    restore(machine, "p");
+    start(machine);
+    stop(machine);
+  }
+
+  private void createPoint() throws Exception {
+    for (int i = 0; i < POINT_LOGS; i++) {
+      store("segment|orders|1|%d|1".formatted(i), 1, "one");
+    }
+    Await.until(() -> "it has all logs", LIMIT, () -> logCount(0) == POINT_LOGS);
+    stopAll();
+    assertAlone(0, "one");
+    Files.move(directory.resolve("node0"), directory.resolve("point"));
+  }
+
+  private int logCount(int machine) {
+    return directory.resolve("node" + machine).resolve("journal").toFile().list().length;
   }
 
   @Test

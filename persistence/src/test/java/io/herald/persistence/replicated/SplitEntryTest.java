@@ -16,6 +16,7 @@ import io.herald.persistence.replicated.replica.StoredIdentity;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
@@ -40,7 +41,7 @@ class SplitEntryTest {
             .toList();
     DiskIdentity own =
         DiskIdentity.of(members.get(0), 1 << 20)
-            .in(new DiskIdentity.Cluster("test", CHILD, members, 0));
+            .in(new DiskIdentity.Cluster("test", CHILD, members, 0, Optional.empty()));
     var identity = new StoredIdentity(directory, own, () -> {});
     ClusterMap split = identity.map().split(members);
     String id =

@@ -12,6 +12,7 @@ import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.DiskIdentity.Restored;
 import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.peer.StatusExchange;
@@ -73,6 +74,15 @@ public record StartupDiskCheck(
    * @throws IllegalStateException with a message for the operator, if the node cannot be a member
    */
   public DiskIdentity identify(BootstrapDelay delay) throws IOException {
+    DiskIdentity own = readOrCreate(delay);
+    if (own.restored().isPresent()) {
+      store.expectRestored();
+      RestoreMark.remove(settings.directory().getParent()); // before a replica can change the store
+    }
+    return own;
+  }
+
+  private DiskIdentity readOrCreate(BootstrapDelay delay) throws IOException {
     Path directory = settings.directory();
     Endpoint self = settings.self();
     Optional<DiskIdentity> stored =
@@ -101,6 +111,8 @@ public record StartupDiskCheck(
       store.syncAll(); // so that deleted logs cannot reappear after a power loss
       deleteGroups(own);
       own = own.alone(ThreadLocalRandom.current());
+    } else if (own.restored().isPresent() && hasAcknowledged(own, answers.values())) {
+      own = own.alone(ThreadLocalRandom.current(), own.restored()); // the disk was rolled back
     }
     own = checkReplicas(own, answers.values());
     own.write(directory);
@@ -155,15 +167,20 @@ public record StartupDiskCheck(
         && hasNothing(own)
         && store.ids().isEmpty()
         && (own.cluster().isPresent()
-            || Admission.hasLostEntries(own.self(), any -> true, -1, others));
+            || own.restored().isPresent()
+            || hasAcknowledged(own, others));
+  }
+
+  private static boolean hasAcknowledged(DiskIdentity own, Collection<NodeStatus> others) {
+    return Admission.hasLostEntries(own.self(), any -> true, -1, others);
   }
 
   /** Creates the identity for a new disk. The directory is created atomically. */
   private DiskIdentity create(int bytesMax, BootstrapDelay delay) throws IOException {
     Path directory = settings.directory();
     RaftMember self = RaftMember.create(settings.self(), ThreadLocalRandom.current());
-    var first = DiskIdentity.of(self, bytesMax);
-    if (!store.ids().isEmpty()) {
+    var first = DiskIdentity.of(self, bytesMax, restored());
+    if (first.restored().isEmpty() && !store.ids().isEmpty()) {
       DiskIdentity.Cluster founded = awaitSeeds(first, delay);
       long restoredMillis = RestoreMark.millis(directory.getParent());
       if (restoredMillis > 0) {
@@ -177,6 +194,17 @@ public record StartupDiskCheck(
     Files.move(next, directory, StandardCopyOption.ATOMIC_MOVE);
     PrivateDirectory.sync(directory.getParent());
     return first;
+  }
+
+  /** The backup point that the store has. A store without logs counts as a new disk. */
+  private Optional<Restored> restored() throws IOException {
+    Path data = settings.directory().getParent();
+    Optional<String> point = RestoreMark.point(data);
+    if (point.isPresent() && store.ids().isEmpty()) {
+      RestoreMark.remove(data);
+      return Optional.empty();
+    }
+    return point.map(id -> new Restored(id, RestoreMark.millis(data)));
   }
 
   /**

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.membership;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import io.herald.persistence.replicated.membership.DiskIdentity.Restored;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
@@ -26,6 +27,9 @@ import java.util.stream.Stream;
  *   <li>A seed that already has a store needs the same responses, and then bootstraps a cluster
  *       alone. The other seeds copy its store. It does not respond to polls until then, so they
  *       cannot bootstrap a cluster without it.
+ *   <li>Seeds that have the unchanged data of the same backup point do respond, and report that
+ *       point. They are the initial members, so they copy nothing, and the first of them
+ *       bootstraps. Any other node with that point joins like one with a new disk.
  *   <li>A node with a new disk copies the data from the existing members and then joins through a
  *       configuration change, which removes the member for its old disk, if any. Until then it has
  *       no vote and does not count toward a quorum.
@@ -93,7 +97,7 @@ public final class Admission {
   /**
    * Chooses the cluster for a node that has not joined one yet.
    *
-   * @param hasStore whether it has data from running as a single node
+   * @param hasStore whether it has data from a backup or from running as a single node
    * @param seeds this node's seeds. It bootstraps a cluster only if it is one of at least three
    * @param others the status of each other node that has responded
    */
@@ -108,7 +112,11 @@ public final class Admission {
     if (clustered.isPresent()) {
       Cluster cluster = clustered.get().cluster().orElseThrow();
       Endpoint node = clustered.get().self().node();
-      if (hasStore) {
+      if (point(own).isPresent() && cluster.point().isPresent()) {
+        if (!point(own).equals(cluster.point())) {
+          return Entry.fatal(otherPointThanCluster(own, node, cluster));
+        }
+      } else if (hasStore) {
         return Entry.fatal(bothHaveData(node));
       }
       return cluster.founders().contains(own.self())
@@ -121,12 +129,46 @@ public final class Admission {
     } else if (!mayBootstrap(own, seeds)) {
       String bootstrap =
           "To bootstrap a new cluster, list at least three seeds, including this node";
-      return hasStore
+      return hasStore && own.restored().isEmpty()
           ? Entry.fatal("this node has data, so it cannot join another cluster. " + bootstrap)
           : Entry.waiting(
               "Waiting to join the cluster of %s. %s".formatted(names(seeds, " or "), bootstrap));
     }
-    return bootstrap(own, hasStore, seeds, others);
+    return conflict(own, hasStore, restoredSeeds(own, seeds, others))
+        .orElseGet(() -> bootstrap(own, hasStore, seeds, others));
+  }
+
+  private static Optional<String> point(NodeStatus node) {
+    return node.restored().map(Restored::point);
+  }
+
+  /** The responding seeds that have the data of a backup point, which may include this node. */
+  private static List<NodeStatus> restoredSeeds(
+      NodeStatus own, List<Endpoint> seeds, Map<Endpoint, NodeStatus> others) {
+    return seeds.stream()
+        .map(seed -> seed.equals(own.self().node()) ? own : others.get(seed))
+        .filter(status -> status != null && status.restored().isPresent())
+        .toList();
+  }
+
+  /** Prevents a bootstrap if seeds have different data, because only the operator can choose. */
+  private static Optional<Entry> conflict(
+      NodeStatus own, boolean hasStore, List<NodeStatus> restored) {
+    if (hasStore && own.restored().isEmpty() && !restored.isEmpty()) {
+      return Optional.of(Entry.fatal(bothHaveData(restored.get(0).self().node())));
+    } else if (restored.stream().map(Admission::point).distinct().count() <= 1) {
+      return Optional.empty();
+    }
+    String reason =
+        ("the seeds were restored from different backup points: %s. No data has been changed."
+                + " Choose one point, and restart each node that has another with a new data"
+                + " directory: either restore the chosen point into it, or leave it empty")
+            .formatted(
+                restored.stream()
+                    .map(seed -> seed.self().node() + " has " + point(seed).orElseThrow())
+                    .collect(Collectors.joining(", ")));
+    return Optional.of(
+        hasStore ? Entry.fatal(reason) : Entry.waiting("Waiting, because " + reason));
   }
 
   /** Decides whether to bootstrap a new cluster, given that no responding node belongs to one. */
@@ -143,6 +185,7 @@ public final class Admission {
               + ": a new cluster needs a response from every seed"
               + (hasStore
                   ? ". This node has data, so the others must start with empty data directories"
+                      + point(own).map(" or be restored from backup point "::concat).orElse("")
                   : ""));
     }
     List<Endpoint> uncertain = mayHaveData(own, others);
@@ -161,10 +204,10 @@ public final class Admission {
       return Entry.waiting(
           "Waiting until " + names(seeds, " and ") + " resolve to different nodes");
     }
-    if (hasStore) {
+    if (hasStore && own.restored().isEmpty()) {
       return Entry.into(Cluster.begin(own.name(), own.self(), List.of(own.self()), seeds.size()));
     }
-    return bootstrapIfFirst(own, founders, others.values());
+    return bootstrapIfFirst(own, founders, restoredSeeds(own, seeds, others), others.values());
   }
 
   /** The known nodes that have not responded, or that report at least part of a replica. */
@@ -181,22 +224,45 @@ public final class Admission {
         .toList();
   }
 
+  /** The initial members are the restored seeds if there are any, and otherwise all seeds. */
   private static Entry bootstrapIfFirst(
-      NodeStatus own, List<RaftMember> founders, Collection<NodeStatus> others) {
+      NodeStatus own,
+      List<RaftMember> seeds,
+      List<NodeStatus> restored,
+      Collection<NodeStatus> others) {
+    List<RaftMember> founders =
+        restored.isEmpty() ? seeds : restored.stream().map(NodeStatus::self).toList();
     // Compare the addresses that the nodes report, because seed lists may spell them differently.
     RaftMember first =
         founders.stream().min(Comparator.comparing(each -> each.node().toString())).orElseThrow();
+    if (!first.equals(own.self())) {
+      return Entry.waiting("Waiting for " + first.node() + " to bootstrap the cluster");
+    }
     Map<RaftMember, String> zones = new HashMap<>(Map.of(own.self(), own.zone()));
     others.forEach(other -> zones.put(other.self(), other.zone()));
-    List<RaftMember> ring = Placement.ring(founders, zones);
-    return first.equals(own.self())
-        ? Entry.into(Cluster.begin(own.name(), own.self(), ring, founders.size()))
-        : Entry.waiting("Waiting for " + first.node() + " to bootstrap the cluster");
+    Cluster cluster =
+        Cluster.begin(own.name(), first, Placement.ring(founders, zones), seeds.size());
+    return Entry.into(
+        restored.stream()
+            .flatMap(seed -> seed.restored().stream())
+            .max(Comparator.comparingLong(Restored::millis))
+            .map(cluster::restoredFrom)
+            .orElse(cluster));
+  }
+
+  private static String otherPointThanCluster(NodeStatus own, Endpoint other, Cluster cluster) {
+    return ("this node (%s) was restored from backup point %s, but the cluster of %s started from"
+            + " %s. No data has been changed. To join that cluster, give this node an empty data"
+            + " directory. To use this node's point instead, stop the other nodes, and restore it"
+            + " into new data directories for them")
+        .formatted(
+            own.self().node(), point(own).orElseThrow(), other, cluster.point().orElseThrow());
   }
 
   private static String bothHaveData(Endpoint other) {
     return ("this node and %s both have data, and only one node can bring data into a"
-            + " cluster. No data has been changed. To keep this node's data, stop the"
+            + " cluster, unless all are unused restores of the same backup point."
+            + " No data has been changed. To keep this node's data, stop the"
             + " other nodes, and restart them after this node with new data directories. To keep"
             + " their data, give this node a new one. Neither side has the other's messages")
         .formatted(other);

@@ -28,8 +28,8 @@ public record ClusterMap(
   /**
    * One Raft group. A recovery replaces it with a new one that has the same number.
    *
-   * @param generation 0 at bootstrap; a group created by a split or recovery has a higher
-   *     generation than its predecessor
+   * @param generation 0 at bootstrap, or 1 if the cluster starts from a backup point; a group
+   *     created by a split or recovery has a higher generation than its predecessor
    * @param founders the initial members
    * @param recoveredMillis when its data was last recovered, in epoch milliseconds; 0 = never
    */

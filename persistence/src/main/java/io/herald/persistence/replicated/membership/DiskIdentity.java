@@ -38,6 +38,8 @@ import java.util.stream.Stream;
  * @param copiedMillis when a node of this cluster last detected that its data directory is a copy;
  *     0 = never. All nodes adopt the highest value. A new value changes the owner ID that they use
  *     for archive objects
+ * @param restored present if the store has exactly the data of a backup point. That ends when the
+ *     node joins a cluster, because only then can a replica change the store
  */
 public record DiskIdentity(
     RaftMember self,
@@ -47,8 +49,17 @@ public record DiskIdentity(
     Map<Integer, Claim> claims,
     Set<Integer> recovering,
     Optional<Set<Endpoint>> contactedBy,
-    long copiedMillis) {
+    long copiedMillis,
+    Optional<Restored> restored) {
   private static final String FILE = "membership.json";
+
+  /**
+   * What a node has taken over from its {@link RestoreMark}.
+   *
+   * @param point the ID of the backup point
+   * @param millis the time of the restore, which differs between directories with the same point
+   */
+  public record Restored(String point, long millis) {}
 
   /**
    * A cluster's bootstrap configuration.
@@ -56,17 +67,28 @@ public record DiskIdentity(
    * @param id unique, even among clusters with the same name
    * @param parts the initial number of Raft groups
    * @param founders the initial members, in the order of {@link Placement#ring}
-   * @param restoredMillis when the bootstrapping node's store was restored; see {@link
+   * @param restoredMillis when the last of the initial members' stores was restored; see {@link
    *     RestoreMark}. All nodes need this time
+   * @param point the backup point whose data all initial members had, if any
    */
-  public record Cluster(String id, int parts, List<RaftMember> founders, long restoredMillis) {
+  public record Cluster(
+      String id,
+      int parts,
+      List<RaftMember> founders,
+      long restoredMillis,
+      Optional<String> point) {
     /** Creates a cluster. Its ID is unique, because each disk bootstraps at most one cluster. */
     static Cluster begin(String name, RaftMember first, List<RaftMember> founders, int nodes) {
-      return new Cluster(name + "/" + first.disk(), KeySpace.initialGroups(nodes), founders, 0);
+      return new Cluster(
+          name + "/" + first.disk(), KeySpace.initialGroups(nodes), founders, 0, Optional.empty());
     }
 
     public Cluster restoredAt(long millis) {
-      return new Cluster(id, parts, founders, millis);
+      return new Cluster(id, parts, founders, millis, point);
+    }
+
+    Cluster restoredFrom(Restored last) {
+      return new Cluster(id, parts, founders, last.millis(), Optional.of(last.point()));
     }
 
     ClusterMap initialMap() {
@@ -79,12 +101,19 @@ public record DiskIdentity(
 
     private ClusterMap.Group group(int number) {
       UUID group = UUID.nameUUIDFromBytes((id + "/" + number).getBytes(UTF_8));
-      return new ClusterMap.Group(number, group, 0, Placement.founders(number, founders), 0);
+      int generation = point.isPresent() ? 1 : 0; // the backup is the group's predecessor
+      return new ClusterMap.Group(
+          number, group, generation, Placement.founders(number, founders), 0);
     }
   }
 
   /** The identity of a disk that has no cluster yet. */
   public static DiskIdentity of(RaftMember self, int changeBytesMax) {
+    return of(self, changeBytesMax, Optional.empty());
+  }
+
+  /** The identity of a disk that has no cluster yet, but may have the data of a backup point. */
+  public static DiskIdentity of(RaftMember self, int changeBytesMax, Optional<Restored> restored) {
     return new DiskIdentity(
         self,
         changeBytesMax,
@@ -93,7 +122,8 @@ public record DiskIdentity(
         Map.of(),
         Set.of(),
         Optional.empty(),
-        0);
+        0,
+        restored);
   }
 
   public static DiskIdentity read(Path directory) throws IOException {
@@ -132,7 +162,8 @@ public record DiskIdentity(
         founded,
         Set.of(),
         contactedBy,
-        copiedMillis);
+        copiedMillis,
+        Optional.empty());
   }
 
   /**
@@ -165,7 +196,8 @@ public record DiskIdentity(
         quarantined,
         NodeStatus.Activity.NONE,
         contactedBy.filter(nodes -> !belongs),
-        copiedMillis);
+        copiedMillis,
+        restored);
   }
 
   /**
@@ -174,8 +206,13 @@ public record DiskIdentity(
    * have been lost.
    */
   public DiskIdentity alone(RandomGenerator random) {
+    return alone(random, Optional.empty());
+  }
+
+  /** Like {@link #alone(RandomGenerator)}, for a store that may have a backup point's data. */
+  public DiskIdentity alone(RandomGenerator random, Optional<Restored> kept) {
     Stream<Endpoint> known = map.stream().flatMap(ClusterMap::addresses);
-    return of(RaftMember.create(self.node(), random), changeBytesMax)
+    return of(RaftMember.create(self.node(), random), changeBytesMax, kept)
         .contacted(Stream.concat(known, contactedBy.stream().flatMap(Set::stream)).toList());
   }
 
@@ -195,7 +232,8 @@ public record DiskIdentity(
         claims,
         recovering,
         Optional.of(Set.copyOf(all)),
-        copiedMillis);
+        copiedMillis,
+        restored);
   }
 
   public DiskIdentity taking(int bytesMax) {
@@ -207,7 +245,8 @@ public record DiskIdentity(
         claims,
         recovering,
         contactedBy,
-        copiedMillis);
+        copiedMillis,
+        restored);
   }
 
   /**
@@ -218,7 +257,7 @@ public record DiskIdentity(
     return cluster.isEmpty() || millis <= copiedMillis
         ? this
         : new DiskIdentity(
-            self, changeBytesMax, cluster, map, claims, recovering, contactedBy, millis);
+            self, changeBytesMax, cluster, map, claims, recovering, contactedBy, millis, restored);
   }
 
   /** A message for the operator if this disk has been removed from its cluster; otherwise empty. */
@@ -305,7 +344,8 @@ public record DiskIdentity(
         claims,
         mine,
         contactedBy,
-        copiedMillis);
+        copiedMillis,
+        restored);
   }
 
   public Optional<Claim> claim(int group) {
@@ -470,6 +510,7 @@ public record DiskIdentity(
         Map.copyOf(claimed),
         Set.copyOf(restarting),
         contactedBy,
-        copiedMillis);
+        copiedMillis,
+        restored);
   }
 }

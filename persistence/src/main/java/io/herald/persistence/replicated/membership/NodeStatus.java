@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 /**
  * The status that a node reports. See {@link DiskIdentity} for {@code claims}, {@code recovering},
- * {@code contactedBy} and {@code copiedMillis}.
+ * {@code contactedBy}, {@code copiedMillis} and {@code restored}.
  *
  * @param name the configured cluster name
  * @param zone the node's failure domain; empty if it has none
@@ -39,7 +39,8 @@ public record NodeStatus(
     Set<Integer> quarantined,
     Activity activity,
     Optional<Set<Endpoint>> contactedBy,
-    long copiedMillis) {
+    long copiedMillis,
+    Optional<DiskIdentity.Restored> restored) {
 
   /**
    * The part of a node's status that exists only while the node is running.
@@ -97,7 +98,8 @@ public record NodeStatus(
         quarantined,
         now,
         contactedBy,
-        copiedMillis);
+        copiedMillis,
+        restored);
   }
 
   public NodeStatus withoutMap() {

@@ -74,7 +74,7 @@ public final class LocalReplica {
       Admission.Step.WAIT; // the last step chosen while there was a leader
   private volatile boolean hasWithdrawn;
   private volatile boolean isSuspended;
-  private volatile boolean isLeaving; // stays set if leave() fails, so that it is repeated
+  private volatile boolean isLeaving; // stays set until leave() has succeeded
   private long formerBytes; // bytes applied by earlier state machines; guarded by this
   private long updatedNanos = NodeClock.monotonicNanos(); // the last successful update or warning
   private OptionalLong unsavedTerm = OptionalLong.empty(); // at the last call of diskError()
@@ -350,8 +350,12 @@ public final class LocalReplica {
    * Records the statuses of the other replicas, and joins or leaves the group if necessary.
    *
    * @param refetch polls the other replicas again, because a change requires up-to-date statuses
+   * @param defersDeletion whether data for which this node has no replica stays until a later call
    */
-  public void update(Collection<ReplicaStatus> others, Supplier<Collection<ReplicaStatus>> refetch)
+  public void update(
+      Collection<ReplicaStatus> others,
+      Supplier<Collection<ReplicaStatus>> refetch,
+      boolean defersDeletion)
       throws IOException {
     observe(others);
     if (!mayChange()) {
@@ -380,6 +384,8 @@ public final class LocalReplica {
         join(List.of());
       }
       requestMembership();
+    } else if (changes && defersDeletion && identity.current().claim(number).isEmpty()) {
+      isLeaving = true;
     } else if (changes) {
       leave();
     }

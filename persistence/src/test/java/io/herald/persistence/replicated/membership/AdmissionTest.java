@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Admission.Step;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
+import io.herald.persistence.replicated.membership.DiskIdentity.Restored;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -94,6 +95,78 @@ class AdmissionTest {
     assertThat(
             Admission.enter(newcomer(2), true, seeds, answers).cluster().orElseThrow().founders())
         .containsExactly(member(2));
+  }
+
+  @Test
+  void theFirstRestoredSeedBootstrapsWithAllThatHaveItsPoint() {
+    List<NodeStatus> all = List.of(newcomer(1), restored(2, "p"), restored(3, "p"), newcomer(4));
+    for (int waiting : List.of(0, 2, 3)) {
+      assertThat(enter(all.get(waiting), all).reason())
+          .isEqualTo("Waiting for " + member(2).node() + " to bootstrap the cluster");
+    }
+    Cluster cluster = enter(all.get(1), all).cluster().orElseThrow();
+    assertThat(cluster.founders()).containsExactly(member(2), member(3));
+    assertThat(cluster.point()).contains("p");
+    assertThat(cluster.restoredMillis()).as("the latest restore").isEqualTo(3);
+    assertThat(cluster.initialMap().groups()).hasSize(5).allMatch(ClusterMap.Group::inheritsData);
+  }
+
+  @Test
+  void seedsWithDifferentDataDoNotBootstrap() {
+    List<NodeStatus> all = List.of(restored(1, "p"), restored(2, "q"), newcomer(3));
+    for (NodeStatus own : all) {
+      Admission.Entry entry = enter(own, all);
+      assertThat(entry.cluster()).isEmpty();
+      assertThat(entry.isFatal()).isEqualTo(own.restored().isPresent());
+      assertThat(entry.reason())
+          .contains(member(1).node() + " has p, " + member(2).node() + " has q", "Choose one");
+    }
+    List<NodeStatus> used = List.of(restored(1, "p"), newcomer(2), newcomer(3));
+    assertThat(Admission.enter(newcomer(3), true, nodes(used), answers(newcomer(3), used)))
+        .matches(entry -> entry.isFatal() && entry.reason().contains("both have data"));
+  }
+
+  @Test
+  void aRestoredNodeJoinsOnlyAClusterThatStartedFromItsPoint() {
+    List<NodeStatus> all = List.of(restored(1, "p"), restored(2, "p"), restored(3, "p"));
+    Cluster cluster = enter(all.get(0), all).cluster().orElseThrow();
+    DiskIdentity joined = DiskIdentity.of(member(1), 0, all.get(0).restored()).in(cluster);
+    assertThat(joined.restored()).as("its data may change from now on").isEmpty();
+    List<NodeStatus> running = List.of(status(joined), all.get(1), all.get(2));
+
+    assertThat(enter(all.get(1), running).cluster()).contains(cluster);
+    assertThat(enter(restored(4, "p"), all).isFatal()).as("it need not be a seed").isFalse();
+    assertThat(enter(restored(4, "p"), running).reason()).startsWith("This node will join once");
+    Admission.Entry other = enter(restored(4, "q"), running);
+    assertThat(other.isFatal()).isTrue();
+    assertThat(other.reason()).contains("point q", member(1).node() + " started from p");
+    assertThat(enter(all.get(1), List.of(status(founder(member(1))))).isFatal()).isTrue();
+    assertThat(
+            Admission.enter(newcomer(2), true, nodes(all), answers(newcomer(2), running)).isFatal())
+        .isTrue();
+  }
+
+  private static Admission.Entry enter(NodeStatus own, List<NodeStatus> seeds) {
+    return Admission.enter(own, own.restored().isPresent(), nodes(seeds), answers(own, seeds));
+  }
+
+  private static List<Endpoint> nodes(List<NodeStatus> all) {
+    return all.stream().map(each -> each.self().node()).toList();
+  }
+
+  private static Map<Endpoint, NodeStatus> answers(NodeStatus own, List<NodeStatus> all) {
+    Map<Endpoint, NodeStatus> answers = new HashMap<>();
+    all.forEach(each -> answers.put(each.self().node(), each));
+    answers.remove(own.self().node());
+    return answers;
+  }
+
+  private static NodeStatus restored(int number, String point) {
+    return status(DiskIdentity.of(member(number), 0, Optional.of(new Restored(point, number))));
+  }
+
+  private static NodeStatus status(DiskIdentity disk) {
+    return disk.status("herald", "", Optional.empty(), List.of(), Set.of());
   }
 
   /** In Kubernetes, a name may resolve to its pod's previous address. */

@@ -116,7 +116,8 @@ final class SurveyedCluster {
             Map.of(),
             Set.of(),
             Optional.empty(),
-            0);
+            0,
+            Optional.empty());
     for (ClusterMap.Group group : map.groups()) {
       own = members.get(group.number()).contains(self) ? own.joining(group) : own;
     }
