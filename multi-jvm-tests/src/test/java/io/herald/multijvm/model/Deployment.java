@@ -152,7 +152,7 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
   abstract void growDisks() throws IOException;
 
   /** Replaces all data with a backup, as docs/guide/backup.md describes. */
-  abstract void restore(byte[] backup, Map<String, byte[]> objects) throws Exception;
+  abstract void restore(byte[] backup) throws Exception;
 
   /** Adds the failovers and moves to a history that does not have them yet. */
   abstract void tellDisruptions(History history, long sinceMillis);

@@ -8,17 +8,16 @@ import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.FaultyBucket.SegmentObject;
 import io.herald.multijvm.model.ProcessDeployment.NodeProcess;
-import io.herald.persistence.journal.Restore;
+import io.herald.persistence.backup.BackupStream;
+import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.testkit.Await;
 import java.io.ByteArrayInputStream;
 import java.io.Closeable;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -65,7 +64,7 @@ final class Faults {
   /** A node checks for returned files up to 5 s apart, and wants to see them twice. */
   private static final Duration REOPENED_WITHIN = Duration.ofSeconds(20);
 
-  private record Backup(Call call, byte[] file, Map<String, byte[]> objects) {}
+  private record Backup(Call call, byte[] file) {}
 
   private final Run run;
   private final Deployment<?> deployment;
@@ -241,26 +240,22 @@ final class Faults {
   }
 
   private void backUp(Step step) throws InterruptedException {
-    Map<String, byte[]> objects = new HashMap<>(bucket.objects());
     Call call = run.history.begin();
     try {
       Deployment.Response response = run.node(step).get("/backup");
       run.end(call, Outcome.OK);
-      objects.putAll(bucket.objects());
       if (response.status() == 200 && !bucket.faults().contains("private")) {
         // As in herald backup, this fails if the node has aborted the stream.
-        Restore.copy(
-            new ByteArrayInputStream(response.body()),
-            OutputStream.nullOutputStream(),
-            (bytes, total) -> {});
-        backup = new Backup(call, response.body(), objects);
+        var stream = new BackupStream(new ByteArrayInputStream(response.body()));
+        var unused = PointCheck.of(stream, true, Progress.NONE);
+        backup = new Backup(call, response.body());
       }
     } catch (IOException broken) {
       run.note("GET /backup -> " + broken);
     }
   }
 
-  /** The operator has kept the backup's objects, as docs/guide/tiered-storage.md advises. */
+  /** The archive is lost with the nodes, because a backup contains the evicted segments. */
   private void restore() throws Exception {
     if (backup != null) {
       run.closeConsumers(null);
@@ -268,7 +263,8 @@ final class Faults {
       Call call = run.history.begin();
       run.history.restore(backup.call(), call);
       stop(deployment.nodes, true);
-      deployment.restore(backup.file(), backup.objects());
+      bucket.objects().clear();
+      deployment.restore(backup.file());
       run.end(call, Outcome.OK);
       startNodes();
       backup = null;

@@ -307,12 +307,11 @@ final class ProcessDeployment extends Deployment<ProcessDeployment.NodeProcess> 
   }
 
   @Override
-  void restore(byte[] backup, Map<String, byte[]> objects) throws Exception {
+  void restore(byte[] backup) throws Exception {
     for (NodeProcess node : nodes) {
       node.wipe();
     }
     growDisks();
-    bucket.objects().putAll(objects);
     NodeProcess first = nodes.get(0);
     Path file = Files.write(WorkDirectory.newLog("backup"), backup);
     HeraldTool.Result result =

@@ -597,9 +597,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   @Override
-  void restore(byte[] backup, Map<String, byte[]> objects) throws IOException {
+  void restore(byte[] backup) throws IOException {
     growDisks();
-    bucket.objects().putAll(objects);
     for (Machine machine : nodes.subList(1, nodes.size())) {
       if (nodes.indexOf(machine) <= backup.length % nodes.size()) { // varies without a random draw
         StoreFiles.restore(machine.disk, backup);

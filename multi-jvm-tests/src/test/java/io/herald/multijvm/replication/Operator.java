@@ -11,10 +11,12 @@ import io.herald.multijvm.replication.Ledger.Change;
 import io.herald.multijvm.replication.Ledger.Group;
 import io.herald.multijvm.replication.Ledger.Log;
 import io.herald.multijvm.simulation.SimulatedDisk;
-import io.herald.persistence.journal.Backup;
-import io.herald.persistence.journal.Restore;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.backup.Restore;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.SimulatedLogs;
 import io.herald.persistence.journal.SimulatedLogs.Content;
+import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.Placement;
@@ -22,6 +24,7 @@ import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.ratis.RatisLogFiles;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -29,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.IntFunction;
@@ -128,23 +132,49 @@ final class Operator {
     byte[] bytes =
         node.call(
             () -> {
-              node.service.requireAdmitted();
-              try (Backup backup = node.service.backup(List.of())) {
+              try (InputStream backup = node.backups.open(Set.of())) {
                 return backup.readAllBytes();
               }
             });
-    Restore.run(new ByteArrayInputStream(bytes), target.path(), (done, total) -> {});
-    if (hasManifests && recoveries == cluster.ledger.recoveries) {
-      boolean isHarmed = cluster.machines.stream().anyMatch(machine -> machine.isHarmed);
+    List<String> damage =
+        Restore.run(new ByteArrayInputStream(bytes), target.path(), Set.of(), Progress.NONE)
+            .damage();
+    cluster.check(
+        damage.isEmpty() || cluster.machines.stream().anyMatch(machine -> machine.isHarmed),
+        "a backup of intact disks has %s",
+        damage);
+    if (hasManifests && damage.isEmpty() && recoveries == cluster.ledger.recoveries) {
       cluster.client.await(
           cluster.audit.open(
               target.copy(),
               (store, raft) -> {
                 store.expectRestored();
-                expected.forEach(
-                    each -> cluster.audit.checkHas(store, each, "a restore", isHarmed, false));
+                for (Change each : expected) {
+                  checkRestored(store, each);
+                }
               }));
     }
+  }
+
+  /** A backup omits the events that a snapshot covers, and the snapshots of segments. */
+  private void checkRestored(EmbeddedStore store, Change change) throws IOException {
+    String id = change.log().id;
+    Content found = SimulatedLogs.read(store, id);
+    Content wanted = change.after();
+    var events = new TreeMap<>(wanted.events());
+    events
+        .entrySet()
+        .removeIf(it -> it.getKey() > found.deletedTo() || it.getValue() > found.snapshot());
+    events.putAll(found.events());
+    long deletedTo =
+        found.snapshot() > 0 ? Math.min(found.deletedTo(), wanted.deletedTo()) : found.deletedTo();
+    long snapshot = PartitionId.isSegment(id) ? wanted.snapshot() : found.snapshot();
+    cluster.check(
+        change.log().includes(new Content(found.highest(), deletedTo, events, snapshot), change),
+        "after a restore, %s has%n  %s instead of%n  %s",
+        id,
+        found,
+        wanted);
   }
 
   private void list(StoreNode node) throws Exception {

@@ -3,6 +3,7 @@ package io.herald.multijvm.replication;
 import akka.Done;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.multijvm.simulation.SimulatedBackups;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -21,6 +22,7 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -41,6 +43,7 @@ final class StoreNode {
   ReplicationService service;
   EmbeddedStore store;
   Topics topics;
+  SimulatedBackups backups;
   boolean hasStarted;
 
   /** Delays the next proposal on its way to Raft, as if its thread were not scheduled. */
@@ -69,6 +72,7 @@ final class StoreNode {
               DataDirectory.open(machine.disk.path()), service, host.pool("herald-store", 4));
       topics = new Topics(cluster, this);
       service.start(store);
+      backups = new SimulatedBackups(service.startBackups(store, Optional.empty()));
       store.compression().start(topics, Duration.ofSeconds(1));
       service.observe(() -> cluster.reachableFrom(machine), TransferDamper.detached());
       service.leadership().listen(topics);

@@ -45,12 +45,12 @@ import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.RegistryRules;
 import io.herald.multijvm.raft.RaftNetwork;
 import io.herald.multijvm.simulation.Simulation.Host;
-import io.herald.persistence.LocalBackupPart;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
 import io.herald.persistence.archive.ArchiveOwner;
+import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.archive.SimulatedArchive;
-import io.herald.persistence.journal.Backup;
+import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
@@ -61,7 +61,6 @@ import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Proxy;
@@ -119,6 +118,7 @@ public final class SimulatedNode {
   private EmbeddedStore store;
   private Optional<ReplicationService> replicas = Optional.empty();
   private TransferDamper damper; // null until a replicated node runs topics
+  private SimulatedBackups backups;
   private LocalBroker broker;
   private TcpListener tcp;
   private HttpRuntime http;
@@ -336,6 +336,13 @@ public final class SimulatedNode {
     long restoredMillis = RestoreMark.millis(disk.path());
     ArchiveOwner.CopyListener onCopy =
         replicas.isPresent() ? replicas.get()::markCopied : ArchiveOwner.CopyListener.NONE;
+    Optional<SegmentArchive> archive =
+        Optional.of(SimulatedArchive.open(system, world.bucket, onCopy));
+    backups =
+        new SimulatedBackups(
+            replicas
+                .map(each -> each.startBackups(store, archive))
+                .orElseGet(() -> BackupSource.of(store, archive)));
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),
@@ -356,7 +363,7 @@ public final class SimulatedNode {
                         store.health().isHealthy()
                             ? replicas.flatMap(ReplicationService::unavailableReason)
                             : Optional.of(store.health().reason())),
-        Optional.of(SimulatedArchive.open(system, world.bucket, onCopy)));
+        archive);
   }
 
   private Stream<SimulatedNode> reachable() {
@@ -405,19 +412,12 @@ public final class SimulatedNode {
             new Class<?>[] {NodeStatus.class},
             (proxy, method, arguments) ->
                 switch (method.getName()) {
-                  case "backup" -> backup();
+                  case "backups" -> backups;
                   case "cluster" -> new ClusterResponse("herald", host.name, "", List.of());
                   case "store" -> (ImportService.Store) () -> Optional.of("simulated");
                   case "settingsInEffect" -> Optional.empty();
                   default -> throw new AssertionError(method);
                 });
-  }
-
-  private InputStream backup() {
-    replicas.ifPresent(ReplicationService::requireAdmitted);
-    return replicas.isPresent()
-        ? replicas.get().backup(Set.of())
-        : new Backup(List.of(new LocalBackupPart(store, any -> true, () -> {})));
   }
 
   /** What the node uses now. It must have started. */

@@ -2,10 +2,11 @@ package io.herald.multijvm.simulation;
 
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.MissingSegments;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RepairReport.Kind;
-import io.herald.persistence.journal.Restore;
 import io.herald.persistence.journal.StoreCheck;
 import java.io.ByteArrayInputStream;
 import java.io.Closeable;
@@ -16,6 +17,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 
 /** What an operator can do with the store on a disk that is not mounted. */
 public final class StoreFiles {
@@ -50,7 +52,8 @@ public final class StoreFiles {
   /** Replaces all data with a backup. */
   public static void restore(SimulatedDisk disk, byte[] backup) throws IOException {
     PrivateDirectory.delete(disk.path());
-    Restore.run(new ByteArrayInputStream(backup), disk.path(), (bytes, total) -> {});
+    var unused =
+        Restore.run(new ByteArrayInputStream(backup), disk.path(), Set.of(), Progress.NONE);
   }
 
   /**

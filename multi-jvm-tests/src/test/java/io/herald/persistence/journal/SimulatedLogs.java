@@ -3,8 +3,15 @@ package io.herald.persistence.journal;
 import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Durability;
+import io.herald.persistence.RecordSerializer;
+import io.herald.persistence.fencing.FencedEvents.NoOpEvent;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
+import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicState;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -19,6 +26,8 @@ import java.util.stream.LongStream;
 /** Opens, changes and reads a replica's store without an actor system, which is slow to start. */
 public final class SimulatedLogs {
   private static final byte[] NONE = {};
+  private static final RecordSerializer RECORDS = new RecordSerializer();
+  private static final ManifestEvent FIRST_SEGMENT = new ManifestEvent.SegmentOpened(1, 0);
 
   private SimulatedLogs() {}
 
@@ -55,12 +64,14 @@ public final class SimulatedLogs {
   /** An atomic write of {@code count} events. */
   public static ByteBuffer append(String id, long first, int count, long serial, int bytes) {
     List<LogRecord> events =
-        LongStream.range(first, first + count).mapToObj(n -> record(n, serial, bytes)).toList();
+        LongStream.range(first, first + count)
+            .mapToObj(n -> record(n, serial, bytes, eventOf(id, n)))
+            .toList();
     return StoreChange.write(new LogRecord.Batch(id, List.of(events)));
   }
 
   public static ByteBuffer saveSnapshot(String id, long sequenceNr, long serial) {
-    return StoreChange.saveSnapshot(id, record(sequenceNr, serial, 100), serial);
+    return StoreChange.saveSnapshot(id, record(sequenceNr, serial, 100, stateOf(id)), serial);
   }
 
   public static ByteBuffer deleteSnapshotsBefore(String id, long serial) {
@@ -76,12 +87,24 @@ public final class SimulatedLogs {
     return StoreChange.purge(id);
   }
 
-  /** The serial number is the timestamp. Half of the payload can be compressed. */
-  private static LogRecord record(long sequenceNr, long serial, int bytes) {
+  /** A backup replays manifests and topics, and copies only the segments that are listed. */
+  private static Object eventOf(String id, long sequenceNr) {
+    return PartitionId.isManifest(id) && sequenceNr == 1 ? FIRST_SEGMENT : NoOpEvent.INSTANCE;
+  }
+
+  private static Object stateOf(String id) {
+    return PartitionId.isManifest(id) ? ManifestState.EMPTY.apply(FIRST_SEGMENT) : TopicState.NONE;
+  }
+
+  /**
+   * The serial number is the timestamp. The metadata is padding, of which half can be compressed.
+   */
+  private static LogRecord record(long sequenceNr, long serial, int bytes, Object content) {
     var noise = new byte[bytes / 2];
     new SplittableRandom(serial + sequenceNr).nextBytes(noise);
-    ByteBuffer[] payload = {ByteBuffer.wrap(Arrays.copyOf(noise, bytes))};
-    var names = new LogRecord.Names(NONE, NONE, NONE, NONE);
+    ByteBuffer[] payload = {ByteBuffer.wrap(RECORDS.toBinary(content))};
+    byte[] type = RECORDS.manifest(content).getBytes(StandardCharsets.UTF_8);
+    var names = new LogRecord.Names(type, NONE, NONE, Arrays.copyOf(noise, bytes));
     return new LogRecord(sequenceNr, serial, 0, 1, names, payload);
   }
 
