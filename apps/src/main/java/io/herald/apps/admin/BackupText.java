@@ -17,6 +17,8 @@ final class BackupText {
   private static final DateTimeFormatter TIME =
       DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'").withZone(ZoneOffset.UTC);
 
+  private static final long LARGE_BYTES = 128 << 20;
+
   private BackupText() {}
 
   /** A time with milliseconds, so that passing it to {@code --at} selects exactly that point. */
@@ -47,6 +49,12 @@ final class BackupText {
 
   static Progress progress(String action, PrintStream err) {
     return progress(action, err, System::nanoTime);
+  }
+
+  /** Like {@link #progress}, but silent for the routine points of a command that follows. */
+  static Progress progressIfLarge(String action, PrintStream err) {
+    Progress shown = progress(action, err);
+    return (bytes, total) -> (total < LARGE_BYTES ? Progress.NONE : shown).advanced(bytes, total);
   }
 
   /** The log of a command that runs unattended. It prints a lasting failure once a minute. */

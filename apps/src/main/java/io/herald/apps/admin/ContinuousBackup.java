@@ -147,7 +147,7 @@ final class ContinuousBackup {
 
   /** Returns true once the last point of a superseded site has been stored. */
   private boolean next(StopSignals signals) throws IOException {
-    Progress shown = BackupText.progress("saved", err);
+    Progress shown = BackupText.progressIfLarge("saved", err);
     Progress progress =
         (bytes, total) -> {
           if (signals.isStopRequested()) {

@@ -80,7 +80,7 @@ final class Standby {
       target = destination.newest();
     }
     if (target.isPresent()) {
-      Progress shown = BackupText.progress("restored", err);
+      Progress shown = BackupText.progressIfLarge("restored", err);
       restore.moveTo(
           target.get(),
           (bytes, total) -> {

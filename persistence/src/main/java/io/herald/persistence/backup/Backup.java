@@ -12,7 +12,7 @@ import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.function.LongConsumer;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -27,10 +27,11 @@ final class Backup extends InputStream {
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(50), Duration.ofSeconds(2));
   private static final int REASON_CHARS_MAX = 2000;
 
-  private final Capture capture;
+  private final Supplier<Capture> captures;
   private final BackupSource source;
   private final Supplier<OptionalLong> freeze;
-  private final LongConsumer keep;
+  private final BiConsumer<Long, Capture> keep;
+  private Capture capture; // null until the first step
   private Phase phase = Phase.STARTING;
   private ByteBuffer chunk;
   private long chunks;
@@ -60,15 +61,15 @@ final class Backup extends InputStream {
    * Creates the stream.
    *
    * @param freeze see {@link Backups.Site#completedFreeze}
-   * @param keep receives the point's ID if it is complete, and must then release the capture
+   * @param keep receives the point's ID if it is complete, and takes over the capture
    */
   Backup(
-      Capture capture,
+      Supplier<Capture> captures,
       BackupSource source,
       String site,
       Supplier<OptionalLong> freeze,
-      LongConsumer keep) {
-    this.capture = capture;
+      BiConsumer<Long, Capture> keep) {
+    this.captures = captures;
     this.source = source;
     this.freeze = freeze;
     this.keep = keep;
@@ -105,7 +106,7 @@ final class Backup extends InputStream {
     try {
       return next();
     } catch (IOException | RuntimeException failure) {
-      capture.release();
+      release();
       boolean isRetryable = failure instanceof OutdatedException || source.isRetryable(failure);
       if (!isRetryable || isClosed || lostNanos > RETRY_MAX.toNanos()) {
         phase = Phase.ENDED;
@@ -118,6 +119,12 @@ final class Backup extends InputStream {
     }
   }
 
+  private void release() {
+    if (capture != null) {
+      capture.release();
+    }
+  }
+
   private static String describe(Exception failure) {
     boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
     String reason = FileErrors.describe(isWrapped ? failure.getCause() : failure);
@@ -126,6 +133,7 @@ final class Backup extends InputStream {
 
   private ByteBuffer next() throws IOException {
     if (phase == Phase.STARTING) {
+      capture = capture == null ? captures.get() : capture;
       long bytes = capture.begin();
       phase = Phase.SENDING_SEALED;
       return frame(Type.EXPECT, out -> out.writeLong(bytes));
@@ -146,7 +154,7 @@ final class Backup extends InputStream {
   private ByteBuffer end() {
     long id = ThreadLocalRandom.current().nextLong();
     phase = Phase.ENDED;
-    keep.accept(id);
+    keep.accept(id, capture);
     return frame(
         Type.END,
         out -> {
@@ -163,7 +171,7 @@ final class Backup extends InputStream {
     synchronized (this) {
       if (phase != Phase.ENDED) {
         phase = Phase.ENDED;
-        capture.release();
+        release();
       }
     }
   }

@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Future;
+import java.util.function.Supplier;
 
 /**
  * Serves the points of a node's store. After a follower's point, it keeps the capture for a while,
@@ -54,7 +55,8 @@ public final class Backups {
   public InputStream open(Collection<String> topics) {
     source.checkIsAvailable();
     var capture = new Capture(source, List.copyOf(topics));
-    return new Backup(capture, source, site.id(), site::completedFreeze, id -> capture.release());
+    return new Backup(
+        () -> capture, source, site.id(), site::completedFreeze, (id, done) -> done.release());
   }
 
   /**
@@ -66,14 +68,26 @@ public final class Backups {
    */
   public Optional<InputStream> follow(OptionalLong previous, List<Position> positions) {
     source.checkIsAvailable();
-    Optional<Capture> found =
-        previous.isEmpty()
-            ? Optional.of(new Capture(source, List.of()))
-            : take(previous.getAsLong());
-    found.ifPresent(capture -> capture.know(positions));
-    return found.map(
-        capture ->
-            new Backup(capture, source, site.id(), site::completedFreeze, id -> keep(id, capture)));
+    if (previous.isPresent() && !isIdle(previous.getAsLong())) {
+      return Optional.empty();
+    }
+    // A stream that is never read is not closed either, so it must not own the capture yet.
+    Supplier<Capture> capture =
+        () -> {
+          Capture found =
+              previous.isEmpty()
+                  ? new Capture(source, List.of())
+                  : take(previous.getAsLong())
+                      .orElseThrow(
+                          () -> new IllegalStateException("the previous point has expired"));
+          found.know(positions);
+          return found;
+        };
+    return Optional.of(new Backup(capture, source, site.id(), site::completedFreeze, this::keep));
+  }
+
+  private synchronized boolean isIdle(long point) {
+    return idle.containsKey(point);
   }
 
   private synchronized Optional<Capture> take(long point) {

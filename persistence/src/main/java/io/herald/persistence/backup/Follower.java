@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +42,7 @@ public final class Follower {
   private final Duration interval;
   private final Optional<Duration> keep;
   private final long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+  private final Set<String> unreadable = new HashSet<>(); // logs that the node has lost part of
   private Head head; // null until this process has claimed the destination; guarded by this
   private Index index;
   private volatile PointKey newest; // null if there is none
@@ -91,14 +93,17 @@ public final class Follower {
     }
     OptionalLong base = previous;
     previous = OptionalLong.empty();
-    try (InputStream in = open(source, base)) {
+    unreadable.retainAll(index.logs().keySet());
+    long due = NodeClock.millis() - periodMillis();
+    List<Position> rewinds = Rewrites.choose(index, due, REWRITE_BYTES + lastBytes, unreadable);
+    try (InputStream in = open(source, base, rewinds)) {
       var stream = new BackupStream(in);
       claim(stream.site());
       long number = newest == null ? 1 : newest.number() + 1;
       var uploads =
           new Uploads(
               destination.bucket(), index, content -> DataKey.of(number, id, objects++, content));
-      Point point = read(stream, uploads, progress);
+      Point point = read(stream, guarded(uploads, rewinds), progress);
       uploads.finish();
       Stored stored = commit(number, point, uploads.bytes());
       previous = OptionalLong.of(point.id());
@@ -106,11 +111,34 @@ public final class Follower {
     }
   }
 
+  /** Fails the attempt instead of replacing intact pieces with a rewrite that is damaged. */
+  private PointSink guarded(PointSink sink, List<Position> rewinds) {
+    Set<String> intact = rewinds.stream().map(Position::id).collect(Collectors.toSet());
+    intact.removeAll(rewinds.isEmpty() ? Set.of() : index.damage().keySet());
+    return new PointSink() {
+      @Override
+      public void piece(Piece piece, ByteBuffer blocks) throws IOException {
+        if (piece.isDamaged() && intact.contains(piece.id())) {
+          unreadable.add(piece.id());
+          throw new IOException(
+              "the node cannot read %s (%s); the next point keeps the stored copy"
+                  .formatted(piece.id(), piece.damage()));
+        }
+        sink.piece(piece, blocks);
+      }
+
+      @Override
+      public void deleted(String id) throws IOException {
+        sink.deleted(id);
+      }
+    };
+  }
+
   /** A stream that was damaged or cut on its way is worth another attempt. */
-  private static Point read(BackupStream stream, Uploads uploads, PointSink.Progress progress)
+  private static Point read(BackupStream stream, PointSink sink, PointSink.Progress progress)
       throws IOException {
     try {
-      return stream.read(uploads, progress);
+      return stream.read(sink, progress);
     } catch (BackupException inTransit) {
       throw new IOException(inTransit.getMessage(), inTransit);
     }
@@ -158,9 +186,8 @@ public final class Follower {
             .formatted(destination.location()));
   }
 
-  private InputStream open(Source source, OptionalLong base) throws IOException {
-    long due = NodeClock.millis() - periodMillis();
-    List<Position> rewinds = Rewrites.choose(index, due, REWRITE_BYTES + lastBytes);
+  private InputStream open(Source source, OptionalLong base, List<Position> rewinds)
+      throws IOException {
     Optional<InputStream> continued =
         base.isPresent() ? source.open(base, rewinds) : Optional.empty();
     if (continued.isPresent()) {
@@ -302,14 +329,7 @@ public final class Follower {
     } else if (oldest.size() > 1) {
       return;
     }
-    var reader = new PointReader(destination);
-    reader.moveTo(oldest.get(0));
-    Set<DataKey> used =
-        reader
-            .index()
-            .entries()
-            .flatMap(entry -> entry.object().stream())
-            .collect(Collectors.toSet());
+    Set<DataKey> used = PointReader.objectsOf(destination, oldest.get(0));
     Bucket bucket = destination.bucket();
     bucket.deleteAll(
         bucket.list(DataKey.PREFIX).stream()

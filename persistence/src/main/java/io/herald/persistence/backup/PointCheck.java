@@ -57,6 +57,23 @@ public final class PointCheck implements PointSink {
    * @throws BackupException if the list of points or the newest point is damaged
    */
   public static Result of(Destination destination, Progress progress) throws IOException {
+    while (true) {
+      long first = firstNumber(destination);
+      try {
+        return verify(destination, progress);
+      } catch (BackupException failure) {
+        if (firstNumber(destination) == first) { // otherwise it may just have expired
+          throw failure;
+        }
+      }
+    }
+  }
+
+  private static long firstNumber(Destination destination) throws IOException {
+    return destination.head().orElseThrow(destination::noPoint).first();
+  }
+
+  private static Result verify(Destination destination, Progress progress) throws IOException {
     var unused = destination.promoted();
     PointKey newest = destination.select(Optional.empty());
     var reader = new PointReader(destination);
@@ -66,23 +83,30 @@ public final class PointCheck implements PointSink {
     long total = objects.stream().mapToLong(DataKey::bytes).sum();
     Progress ofAll = (bytes, ofNewest) -> progress.advanced(bytes, total);
     objects.removeAll(reader.read(reader.index().entries().toList(), check, ofAll));
-    Result result = check.result(reader.point());
-    List<String> damage = new ArrayList<>(result.damage());
+    Map<DataKey, List<String>> problems = new TreeMap<>();
     long[] left = {objects.stream().mapToLong(DataKey::bytes).sum()};
     Bucket.inOrder(
         objects,
         object -> problem(destination.bucket(), object),
         (object, problem) -> {
-          damage.addAll(problem);
+          problems.putAll(problem.isEmpty() ? Map.of() : Map.of(object, problem));
           left[0] -= object.bytes();
           progress.advanced(total - left[0], total);
         });
+    if (!problems.isEmpty()) { // points may have expired meanwhile
+      PointKey oldest = destination.points().get(0);
+      Set<DataKey> used = PointReader.objectsOf(destination, oldest);
+      problems.keySet().removeIf(each -> each.number() < oldest.number() && !used.contains(each));
+    }
+    Result result = check.result(reader.point());
+    List<String> damage = new ArrayList<>(result.damage());
+    problems.values().forEach(damage::addAll);
     return new Result(result.point(), result.topics(), damage);
   }
 
   private static Set<DataKey> objectsOfAllPoints(
       Destination destination, PointReader reader, PointKey newest) throws IOException {
-    long expected = destination.head().orElseThrow(destination::noPoint).first();
+    long expected = firstNumber(destination);
     Set<DataKey> objects = new TreeSet<>();
     Runnable collect = () -> objects.addAll(reader.index().lastObjects());
     List<PointKey> run = new ArrayList<>(); // each continues the one before it

@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 
 /**
  * Reads the points of a {@link Destination}. Moving to a later point reads only the indexes in
@@ -27,6 +28,17 @@ final class PointReader {
   PointReader(Destination destination) {
     this.destination = destination;
     this.bucket = destination.bucket();
+  }
+
+  /** The objects that a point uses. */
+  static Set<DataKey> objectsOf(Destination destination, PointKey point) throws IOException {
+    var reader = new PointReader(destination);
+    reader.moveTo(point);
+    return reader
+        .index
+        .entries()
+        .flatMap(entry -> entry.object().stream())
+        .collect(Collectors.toSet());
   }
 
   Index index() {

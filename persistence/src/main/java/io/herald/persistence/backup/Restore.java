@@ -115,15 +115,15 @@ public final class Restore implements AutoCloseable {
 
   /** The entries after the last one that the directory ends with; all if there is none. */
   private List<Entry> lacking(String id, List<Entry> entries) {
-    if (entries.get(entries.size() - 1).piece().equals(applied.get(id))) {
-      return List.of();
-    }
     // A repaired log has the same end as the damaged one, so only the piece tells them apart.
     boolean wasDamaged = damage.containsKey(id);
-    for (int count = entries.size(); count > 0 && !wasDamaged; count--) {
-      Position end = entries.get(count - 1).piece().end();
-      if (store.endsWith(id, end.highest(), end.fingerprint())
-          && (count == entries.size() || store.canAppend(id))) {
+    for (int count = entries.size(); count > 0; count--) {
+      Piece piece = entries.get(count - 1).piece();
+      boolean isThere =
+          piece.equals(applied.get(id))
+              || (!wasDamaged
+                  && store.endsWith(id, piece.end().highest(), piece.end().fingerprint()));
+      if (isThere && (count == entries.size() || store.canAppend(id))) {
         return entries.subList(count, entries.size());
       }
     }

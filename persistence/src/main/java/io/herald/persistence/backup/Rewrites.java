@@ -3,6 +3,10 @@ package io.herald.persistence.backup;
 import io.herald.persistence.backup.Index.Entry;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.OptionalInt;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 
 /**
  * Chooses the logs whose packed pieces a follower fetches again as one piece. Otherwise an idle log
@@ -24,22 +28,19 @@ final class Rewrites {
    * The positions to which the follower goes back.
    *
    * @param dueMillis a piece is due if it was stored at or before this time
+   * @param skipped the logs that must stay as they are
    * @param budgetBytes no further log is chosen once this much has been
    */
-  static List<Position> choose(Index index, long dueMillis, long budgetBytes) {
+  static List<Position> choose(Index index, long dueMillis, long budgetBytes, Set<String> skipped) {
     int piecesMax = Math.max(PIECES_PER_LOG_MIN, PIECES_MAX / Math.max(1, index.logs().size()));
     List<Position> positions = new ArrayList<>();
     long bytes = 0;
     for (List<Entry> log : index.logs().values()) {
-      int first = 0;
-      while (first < log.size()
-          && !log.get(first).isPacked()
-          && !log.get(first).piece().isDamaged()) {
-        first++;
-      }
+      int first = firstToFetch(log);
       List<Entry> rest = log.subList(first, log.size());
       if (!rest.isEmpty()
           && bytes < budgetBytes
+          && !skipped.contains(log.get(0).piece().id())
           && (rest.get(0).storedMillis() <= dueMillis || rest.size() > piecesMax)) {
         bytes += LOG_BYTES + rest.stream().mapToLong(Entry::bytes).sum();
         Position kept =
@@ -48,5 +49,15 @@ final class Rewrites {
       }
     }
     return positions;
+  }
+
+  /** What precedes a damaged piece stays, because the node may no longer have it either. */
+  private static int firstToFetch(List<Entry> log) {
+    return first(log, entry -> entry.piece().isDamaged())
+        .orElse(first(log, Entry::isPacked).orElse(log.size()));
+  }
+
+  private static OptionalInt first(List<Entry> log, Predicate<Entry> test) {
+    return IntStream.range(0, log.size()).filter(at -> test.test(log.get(at))).findFirst();
   }
 }

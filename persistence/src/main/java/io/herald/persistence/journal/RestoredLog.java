@@ -166,6 +166,7 @@ final class RestoredLog {
       long estimate =
           (long) (file.end() * CompressedFileWriter.estimateRatio(original, file.end()));
       if (!LogCompression.isWorthIt(file.end(), estimate)) {
+        DISK.create(LogFile.sibling(file.path(), LogCompression.SKIP_SUFFIX)).close();
         return;
       }
       try (Storage.File target = DISK.create(temporary)) {

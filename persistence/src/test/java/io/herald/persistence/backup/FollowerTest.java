@@ -338,6 +338,22 @@ class FollowerTest {
   }
 
   @Test
+  void aRewriteDoesNotReplaceIntactRecordsThatTheNodeHasLostSince() throws Exception {
+    Partition partition = store.partition("t");
+    for (int event = 0; event < 3; event++) {
+      partition.publish(new byte[200]);
+    }
+    Map<String, String> intact = store.contents();
+    Follower follower = follower(Duration.ZERO); // every packed piece is due
+    var unused = take(follower);
+    store.damage(partition.segment(1));
+
+    assertThatThrownBy(() -> take(follower)).hasMessageContaining("keeps the stored copy");
+
+    assertThat(restored(take(follower).key())).isEqualTo(intact);
+  }
+
+  @Test
   void aDestinationBelongsToOneSiteAndOneFollower() throws Exception {
     store.partition("t");
     Follower first = follower(LONG);

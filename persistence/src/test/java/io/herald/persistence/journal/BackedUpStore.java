@@ -11,6 +11,7 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.OffsetIndex;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -73,6 +74,15 @@ public final class BackedUpStore implements AutoCloseable {
     long highest = raw.highest(id);
     raw.store().snapshots().save(id, RawStore.record(highest, 0, state), highest * 10);
     raw.deleteTo(id, highest / 2);
+  }
+
+  /** Flips a bit in the middle of a log's first file. */
+  public void damage(String id) throws IOException {
+    raw.store().syncAll();
+    Path file = raw.log(id).view().files().get(0).path();
+    byte[] bytes = Files.readAllBytes(file);
+    bytes[bytes.length / 2] ^= 1;
+    Files.write(file, bytes);
   }
 
   public void purge(String id) {

@@ -201,11 +201,7 @@ class BackupTest {
   void aDamagedRecordIsReportedByTheBackupAndTheRestoreAndTheRestIsKept() throws Exception {
     try (BackedUpStore store = open()) {
       String segment = filled(store, "t").segment(1);
-      Path file = store.raw.log(segment).view().files().get(1).path();
-      store.raw.store().syncAll();
-      byte[] bytes = Files.readAllBytes(file);
-      bytes[bytes.length / 2] ^= 1;
-      Files.write(file, bytes);
+      store.damage(segment);
 
       byte[] saved = save(store.source());
 
