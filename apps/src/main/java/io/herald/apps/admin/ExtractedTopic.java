@@ -99,13 +99,7 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
   long read(int partition, Optional<ChannelName> channel, Part part, Receiver receiver)
       throws IOException, NodeException {
     var id = new PartitionId(name, state.incarnation(), partition);
-    ManifestState manifest =
-        replay(
-            directory,
-            id.manifestPersistenceId(),
-            ManifestState.class,
-            ManifestState.EMPTY,
-            (before, event) -> before.apply((ManifestEvent) event));
+    ManifestState manifest = manifest(id);
     long held = manifest.heldFrom() < 0 ? Long.MAX_VALUE : manifest.heldFrom();
     long from = Math.max(manifest.droppedTo(), part == Part.HELD ? held : 0);
     long to = part == Part.HELD ? Long.MAX_VALUE : held;
@@ -119,7 +113,16 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
     return scan.missing;
   }
 
-  private CursorState cursor(PartitionId id, ManifestState manifest, ChannelName channel)
+  ManifestState manifest(PartitionId id) throws IOException {
+    return replay(
+        directory,
+        id.manifestPersistenceId(),
+        ManifestState.class,
+        ManifestState.EMPTY,
+        (before, event) -> before.apply((ManifestEvent) event));
+  }
+
+  CursorState cursor(PartitionId id, ManifestState manifest, ChannelName channel)
       throws IOException {
     Long start = manifest.channels().get(channel);
     if (start == null) { // the partition had not opened the channel yet

@@ -2,6 +2,7 @@ package io.herald.multijvm.model;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.testkit.Await;
@@ -27,6 +28,14 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
     String text() {
       return new String(body, UTF_8);
     }
+  }
+
+  /** A state that can be restored, from some time during a call. */
+  record Backup(Call call, Restoration restoration) {}
+
+  /** Replaces the data of the stopped nodes, and starts them. */
+  interface Restoration {
+    void run() throws Exception;
   }
 
   /** One node, which keeps its disk and its addresses across restarts. */
@@ -133,6 +142,22 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
   boolean hasDamagedCursor() {
     return false;
   }
+
+  /** Whether files have been hidden or damaged, so that a backup may have failed to read them. */
+  boolean mayHaveHadDamage() {
+    return false;
+  }
+
+  /** Compares a complete backup file with the model, if that is cheap. */
+  void checkBackup(byte[] file) {}
+
+  /** Stops the follower, and returns one of its points, counted back from the newest. */
+  Optional<Backup> takeOverPoint(int back) throws Exception {
+    return Optional.empty();
+  }
+
+  /** Checks that the follower, if there is one, stores a last point. All faults have ended. */
+  void finishBackups() throws Exception {}
 
   /** Whether another script may follow. */
   abstract boolean isReusable();

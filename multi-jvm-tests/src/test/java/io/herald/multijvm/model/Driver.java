@@ -187,6 +187,7 @@ final class Driver implements AutoCloseable {
       liveness.settle();
       run.checkHistory();
       deployment.growDisks();
+      deployment.finishBackups();
       for (TopicHistory topic : run.topics) {
         for (String path : REJECTED) {
           run.post(

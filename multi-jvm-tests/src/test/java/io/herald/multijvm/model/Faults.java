@@ -6,6 +6,7 @@ import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
+import io.herald.multijvm.model.Deployment.Backup;
 import io.herald.multijvm.model.FaultyBucket.SegmentObject;
 import io.herald.multijvm.model.ProcessDeployment.NodeProcess;
 import io.herald.persistence.backup.BackupStream;
@@ -40,6 +41,9 @@ final class Faults {
           "/cluster/recover",
           "backup",
           "restore",
+          "follow",
+          "kill-follower",
+          "kill-standby",
           "small-disk",
           "archive",
           "damage-object",
@@ -63,8 +67,6 @@ final class Faults {
 
   /** A node checks for returned files up to 5 s apart, and wants to see them twice. */
   private static final Duration REOPENED_WITHIN = Duration.ofSeconds(20);
-
-  private record Backup(Call call, byte[] file) {}
 
   private final Run run;
   private final Deployment<?> deployment;
@@ -108,7 +110,7 @@ final class Faults {
       case "/cluster/remove" -> shrink(step);
       case "/cluster/recover" -> recover(step);
       case "backup" -> backUp(step);
-      case "restore" -> restore();
+      case "restore" -> restore(step);
       case "small-disk" -> {
         run.history.wasDiskSmall = true;
         deployment.shrinkDisks(step.number("free", 24));
@@ -248,15 +250,22 @@ final class Faults {
         // As in herald backup, this fails if the node has aborted the stream.
         var stream = new BackupStream(new ByteArrayInputStream(response.body()));
         var unused = PointCheck.of(stream, true, Progress.NONE);
-        backup = new Backup(call, response.body());
+        deployment.checkBackup(response.body());
+        backup = new Backup(call, () -> deployment.restore(response.body()));
       }
     } catch (IOException broken) {
       run.note("GET /backup -> " + broken);
     }
   }
 
-  /** The archive is lost with the nodes, because a backup contains the evicted segments. */
-  private void restore() throws Exception {
+  /**
+   * Restores the last backup file, or a {@code point} of the follower. The archive is lost with the
+   * nodes, because a backup contains the evicted segments.
+   */
+  private void restore(Step step) throws Exception {
+    if (step.options().containsKey("point")) {
+      backup = deployment.takeOverPoint(step.number("point", 0)).orElse(backup);
+    }
     if (backup != null) {
       run.closeConsumers(null);
       failArchive("");
@@ -264,7 +273,7 @@ final class Faults {
       run.history.restore(backup.call(), call);
       stop(deployment.nodes, true);
       bucket.objects().clear();
-      deployment.restore(backup.file());
+      backup.restoration().run();
       run.end(call, Outcome.OK);
       startNodes();
       backup = null;

@@ -405,6 +405,34 @@ final class Generator {
                   + "{restart|crash|*||};age for={2h|14h|20h|60h};"
                   + "{/channel/create T/C;/channel/seek T/C to=beginning;settle|}"));
 
+  private static final String FOLLOW =
+      "follow points={8|20} interval={10|100|400} slow={0|300|1500|1500} keep={1000|4000|3600000|3600000} {failing={3|15}||}";
+
+  /** Retention removes messages as soon as their dead letters or redriven copies are stored. */
+  private static final String DEAD_LETTERS_DURING_POINTS =
+      "/topic/config a retention-age=0s;/channel/create a/c;"
+          + "MPUB a batches={3|5} count=8 size=65000 poison=true;"
+          + FOLLOW
+          + ";"
+          + "wait millis={100|300|700};SUB a/c {others=dead|poison=dead|poison=hold};wait millis=1200;/channel/redrive a/c;"
+              .repeat(2);
+
+  /** The steps of a continuous backup, which runs beside the others. */
+  private static final Feature FOLLOWER =
+      new Feature(
+          "follower",
+          50,
+          Store::isSimulated,
+          FOLLOW,
+          List.of(
+              FOLLOW,
+              FOLLOW + ";wait millis=600",
+              FOLLOW
+                  + ";kill-follower write={1|2|3|4|5|7|11} {expiry=true|};wait millis={300|2500}",
+              FOLLOW + ";kill-standby write={1|2|3|5|8|13|21|34|55}",
+              DEAD_LETTERS_DURING_POINTS,
+              "{restore point={0|0|1|5};" + FOLLOW + "|" + DEAD_LETTERS_DURING_POINTS + "}"));
+
   private final Random random;
   private final Store store;
   private final boolean spansMonths;
@@ -468,10 +496,24 @@ final class Generator {
     }
     if (store.isSimulated()) {
       lines.addAll(beginsWithAll ? List.of() : allAtOnce());
-      lines.addAll(spansMonths ? expand("{settle|};age for={80h|170h|260h}") : List.of());
-      lines.addAll(expand(ending()));
+      List<String> ending =
+          spansMonths ? expand("{settle|};age for={80h|170h|260h}") : new ArrayList<>();
+      ending.addAll(expand(ending()));
+      addFollower(lines, only);
+      lines.addAll(ending);
     }
     return new Script(lines);
+  }
+
+  /** Inserts its steps into a finished script, so that its points overlap all other features. */
+  private void addFollower(List<String> lines, Set<String> only) {
+    List<String> setup = choose(List.of(FOLLOWER), 1, only);
+    if (!setup.isEmpty()) {
+      for (int at = lines.size(); at > 1; at -= 1 + random.nextInt(LINES / 2)) {
+        lines.addAll(at, expand(pick(FOLLOWER.steps())));
+      }
+      lines.addAll(1, setup); // the first step may have to be old-counters
+    }
   }
 
   /** Adds some of these features to the script, and returns their setup. */

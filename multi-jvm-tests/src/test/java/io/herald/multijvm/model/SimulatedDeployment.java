@@ -27,6 +27,9 @@ import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.multijvm.simulation.StoreFiles;
 import io.herald.multijvm.simulation.World;
+import io.herald.persistence.backup.Backups;
+import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.journal.StoredText;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -92,6 +95,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private boolean hasDiskFailed; // since the node started
   private boolean hasDamagedCursor;
   private boolean isStarting;
+  private boolean mayHaveHadDamage;
+  private SimulatedFollower follower; // null until a step starts it, and after a restore
   private Tuning tuning;
   private Run run; // null until the script begins
 
@@ -142,7 +147,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
                       .toList());
       HttpResponse response = process().request(request).orElse(null);
       if (response == null) {
-        run.fail(new Finding(Invariant.I9_RECOVERED, method + " " + path + " is never answered"));
+        if (!path.startsWith("/backup")) { // a stream, which may outlast a long fault
+          run.fail(new Finding(Invariant.I9_RECOVERED, method + " " + path + " is never answered"));
+        }
         throw new IOException("no response");
       }
       return new Response(
@@ -232,6 +239,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   void begin(Run begun) {
     run = begun;
     run.note("scale " + scale + ", " + tuning);
+    world.onRepeatedCapture = () -> situations.count("repeated capture", true);
     world.leaders.onMove = this::onMove;
     world.leaders.onStaleLeader = this::onStaleLeader;
     world.raft.ifPresent(raft -> raft.observe(new RaftEvents()));
@@ -287,6 +295,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     situations.count("catch-up", line.contains("has caught up: fetched"));
     situations.count("replica restart", line.contains("has stopped after a disk error"));
     hasDamagedCursor |= hasDiskFailed && line.matches(".*Found damaged data: .*\\(cursor\\|.*");
+    mayHaveHadDamage |= hasDamagedCursor;
     run.history.note(line);
   }
 
@@ -339,6 +348,11 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       }
       case "fail-disk" -> failDisk(machine, step);
       case "old-counters" -> world.beforeStoring = UnaryOperator.identity();
+      case "follow" -> follow(step);
+      case "kill-follower" -> Optional.ofNullable(follower).ifPresent(its -> its.killAt(step));
+      case "kill-standby" ->
+          Optional.ofNullable(follower)
+              .ifPresent(its -> its.standby.killAt(step.number("write", 1)));
       case "age" -> age(step.millis("for"));
       case "downtime" -> stayDown(step);
       case "isolate" -> repairLater(step, world.cut(linksOf(machine.index, step.text("links"))));
@@ -457,6 +471,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   Optional<Closeable> hideSegment(Step step) throws IOException {
     Optional<Closeable> hidden =
         StoreFiles.hideSegment(nodes.get(0).disk, step.number("segment", 0), step.is("file"));
+    mayHaveHadDamage |= hidden.isPresent();
     situations.count("hidden segment", hidden.isPresent());
     disturb(step.verb(), 0, step.number("millis", 0) + AFTERMATH_MILLIS);
     return hidden;
@@ -597,17 +612,82 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   @Override
-  void restore(byte[] backup) throws IOException {
+  void restore(byte[] backup) throws Exception {
+    stopFollower();
+    restore(disk -> StoreFiles.restore(disk, backup));
+  }
+
+  private interface DiskRestore {
+    PointCheck.Result run(SimulatedDisk disk) throws IOException;
+  }
+
+  /** Restores some of the disks, and wipes the others. */
+  private void restore(DiskRestore restore) throws IOException {
     growDisks();
-    for (Machine machine : nodes.subList(1, nodes.size())) {
-      if (nodes.indexOf(machine) <= backup.length % nodes.size()) { // varies without a random draw
-        StoreFiles.restore(machine.disk, backup);
+    int restored = 1 + simulation.random().nextInt(nodes.size());
+    for (Machine machine : nodes) {
+      if (machine.index < restored) {
+        var unused = restore.run(machine.disk);
       } else {
         StoreFiles.wipe(machine.disk);
       }
     }
-    StoreFiles.restore(nodes.get(0).disk, backup);
     startAll();
+  }
+
+  private void follow(Step step) {
+    world.captureMillis = step.number("slow", 0);
+    follower = follower == null ? new SimulatedFollower(run, situations, step) : follower;
+    follower.follow(step);
+  }
+
+  /** A restored site needs a new destination. */
+  private void stopFollower() throws Exception {
+    if (follower != null) {
+      follower.stop();
+      follower = null;
+    }
+  }
+
+  @Override
+  Optional<Backup> takeOverPoint(int back) throws Exception {
+    SimulatedFollower stopped = follower;
+    stopFollower();
+    Optional<PointKey> found = stopped == null ? Optional.empty() : stopped.point(back);
+    return found.map(
+        point ->
+            new Backup(
+                run.history.between(point.beganMillis(), point.endedMillis()),
+                () -> {
+                  restore(disk -> StoreFiles.restore(disk, stopped.destination(), point));
+                  situations.count("restored point", true);
+                }));
+  }
+
+  @Override
+  void finishBackups() throws Exception {
+    if (follower != null) {
+      world.captureMillis = 0;
+      follower.awaitPoint();
+      stopFollower();
+      simulation.leap(Backups.IDLE_MAX.toNanos()); // the nodes must then forget its captures
+    }
+  }
+
+  @Override
+  boolean mayHaveHadDamage() {
+    return mayHaveHadDamage;
+  }
+
+  @Override
+  void checkBackup(byte[] file) {
+    var disk = new SimulatedDisk(simulation, "restored", 1L << 30);
+    try {
+      PointCheck.Result result = StoreFiles.restore(disk, file);
+      new RestoredPoint(run, disk.path(), result.point()).check(!result.damage().isEmpty());
+    } catch (IOException failure) {
+      throw Finding.unexpected("a backup file does not restore", failure);
+    }
   }
 
   @Override

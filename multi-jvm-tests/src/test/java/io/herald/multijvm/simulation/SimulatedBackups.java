@@ -2,12 +2,19 @@ package io.herald.multijvm.simulation;
 
 import io.herald.http.NodeStatus;
 import io.herald.http.response.HttpError;
+import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.backup.BackupPart;
 import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.backup.Backups;
 import io.herald.persistence.backup.Position;
+import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
 
 /** Serves the points of a simulated node, as {@code io.herald.apps.NodeBackups} does. */
 public final class SimulatedBackups implements NodeStatus.Points {
@@ -16,6 +23,78 @@ public final class SimulatedBackups implements NodeStatus.Points {
   /** Call this on the node's host. */
   public SimulatedBackups(BackupSource source) {
     this.backups = new Backups(source, new RunningSite());
+  }
+
+  /** Tasks take no time, so without pauses hardly anything could happen during a capture. */
+  static BackupSource slow(BackupSource source, World world) {
+    return new BackupSource() {
+      @Override
+      public void checkIsAvailable() {
+        source.checkIsAvailable();
+      }
+
+      @Override
+      public List<BackupPart> parts(List<String> topics) throws IOException {
+        List<BackupPart> parts = source.parts(topics);
+        return parts.stream().<BackupPart>map(it -> new SlowPart(it, world, parts.size())).toList();
+      }
+
+      @Override
+      public void hold(long id, boolean isHeld) {
+        source.hold(id, isHeld);
+      }
+
+      @Override
+      public boolean isRetryable(Exception failure) {
+        return source.isRetryable(failure);
+      }
+    };
+  }
+
+  private record SlowPart(BackupPart part, World world, int parts) implements BackupPart {
+    private void pause(boolean isCertain) {
+      SplittableRandom random = world.simulation.random();
+      if (world.captureMillis > 0 && (isCertain || random.nextInt(4) == 0)) {
+        long limit = TimeUnit.MILLISECONDS.toNanos(world.captureMillis) / parts;
+        Host.running().pause(random.nextLong(limit));
+      }
+    }
+
+    @Override
+    public Captured run(Step step) throws IOException {
+      Captured captured = part.run(step);
+      if (captured.hasLostMessages()) {
+        world.onRepeatedCapture.run();
+      }
+      pause(step == Step.PROGRESS || step == Step.MESSAGES);
+      return captured;
+    }
+
+    @Override
+    public ByteBuffer page() throws IOException {
+      pause(false);
+      return part.page();
+    }
+
+    @Override
+    public boolean owns(String id) {
+      return part.owns(id);
+    }
+
+    @Override
+    public void know(List<Position> positions) throws IOException {
+      part.know(positions);
+    }
+
+    @Override
+    public void keepAlive() throws IOException {
+      part.keepAlive();
+    }
+
+    @Override
+    public void close() {
+      part.close();
+    }
   }
 
   private static final class RunningSite implements Backups.Site {

@@ -338,11 +338,11 @@ public final class SimulatedNode {
         replicas.isPresent() ? replicas.get()::markCopied : ArchiveOwner.CopyListener.NONE;
     Optional<SegmentArchive> archive =
         Optional.of(SimulatedArchive.open(system, world.bucket, onCopy));
-    backups =
-        new SimulatedBackups(
-            replicas
-                .map(each -> each.startBackups(store, archive))
-                .orElseGet(() -> BackupSource.of(store, archive)));
+    BackupSource source =
+        replicas
+            .map(each -> each.startBackups(store, archive))
+            .orElseGet(() -> BackupSource.of(store, archive));
+    backups = new SimulatedBackups(SimulatedBackups.slow(source, world));
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),

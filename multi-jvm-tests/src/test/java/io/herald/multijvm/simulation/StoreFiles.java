@@ -2,6 +2,9 @@ package io.herald.multijvm.simulation;
 
 import io.herald.common.file.FileStatus;
 import io.herald.persistence.MissingSegments;
+import io.herald.persistence.backup.Destination;
+import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -50,10 +53,19 @@ public final class StoreFiles {
   }
 
   /** Replaces all data with a backup. */
-  public static void restore(SimulatedDisk disk, byte[] backup) throws IOException {
+  public static PointCheck.Result restore(SimulatedDisk disk, byte[] backup) throws IOException {
     PrivateDirectory.delete(disk.path());
-    var unused =
-        Restore.run(new ByteArrayInputStream(backup), disk.path(), Set.of(), Progress.NONE);
+    return Restore.run(new ByteArrayInputStream(backup), disk.path(), Set.of(), Progress.NONE);
+  }
+
+  /** Replaces all data with a point of a destination. */
+  public static PointCheck.Result restore(
+      SimulatedDisk disk, Destination destination, PointKey point) throws IOException {
+    PrivateDirectory.delete(disk.path());
+    try (Restore restore = Restore.open(destination, disk.path(), Set.of(), false)) {
+      restore.moveTo(point, Progress.NONE);
+      return restore.complete();
+    }
   }
 
   /**

@@ -30,6 +30,12 @@ public final class World {
   /** Returns the record to store instead, which must have the same class. */
   public UnaryOperator<Object> beforeStoring = record -> record;
 
+  /** How long a node may pause between the steps of a backup, as if its store were large. */
+  public int captureMillis;
+
+  /** Runs when a backup finds that retention has interfered with its capture. */
+  public Runnable onRepeatedCapture = () -> {};
+
   public final LateRequests lateRequests = new LateRequests();
 
   final SimulatedArchive.Bucket bucket;

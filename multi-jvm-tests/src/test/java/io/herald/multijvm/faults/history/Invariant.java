@@ -31,5 +31,7 @@ public enum Invariant {
   /** No node exits or restarts by itself, unless its disk fails. */
   I14_UNINTERRUPTED,
   /** A finished or expired message is stored for its retention age, and then deleted. */
-  I15_RETAINED
+  I15_RETAINED,
+  /** Every point of a backup restores, and has the state from between its begin and its end. */
+  I16_BACKED_UP
 }

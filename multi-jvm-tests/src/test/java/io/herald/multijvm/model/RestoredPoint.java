@@ -1,0 +1,84 @@
+package io.herald.multijvm.model;
+
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import io.herald.apps.admin.OfflineTopic;
+import io.herald.multijvm.faults.history.ChannelHistory;
+import io.herald.multijvm.faults.history.PointRule;
+import io.herald.multijvm.faults.history.TopicHistory;
+import io.herald.persistence.backup.Point;
+import io.herald.protocol.deadletter.DeadLetter;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** Compares a directory that is at a point of a backup with the model. */
+final class RestoredPoint {
+  private static final List<String> DEAD_LETTER_SUFFIXES = List.of(".c.dead", ".d.dead", ".dead");
+
+  private final Run run;
+  private final Path directory;
+  private final PointRule rule;
+
+  RestoredPoint(Run run, Path directory, Point point) {
+    this.run = run;
+    this.directory = directory;
+    this.rule =
+        new PointRule(
+            run.history.between(point.beganMillis(), point.endedMillis()), run.deployment.limits());
+  }
+
+  /** {@code isDamaged} is whether the point says that the node could not read some records. */
+  void check(boolean isDamaged) throws IOException {
+    if (isDamaged && run.deployment.mayHaveHadDamage()) {
+      return;
+    }
+    rule.check(
+        !isDamaged || run.topics.stream().anyMatch(topic -> topic.mayHaveLostSegments),
+        "is damaged");
+    for (TopicHistory topic : run.topics) {
+      List<DeadLetter> letters = new ArrayList<>();
+      for (String suffix : DEAD_LETTER_SUFFIXES) {
+        Optional<OfflineTopic> found = read(topic.name + suffix, isDamaged);
+        letters.addAll(found.isPresent() ? found.get().deadLetters() : List.of());
+      }
+      check(topic, read(topic.name, isDamaged), letters);
+    }
+  }
+
+  private Optional<OfflineTopic> read(String name, boolean isDamaged) throws IOException {
+    Optional<OfflineTopic> found = OfflineTopic.find(directory, name);
+    if (found.isPresent()) {
+      List<String> losses = found.get().losses;
+      rule.check(losses.isEmpty() || isDamaged, "is inconsistent: %s", losses);
+      numbers(found.get().batches).forEach(n -> rule.checkStored(run.contents.get(n).message()));
+    }
+    return found;
+  }
+
+  private void check(TopicHistory topic, Optional<OfflineTopic> found, List<DeadLetter> letters)
+      throws IOException {
+    for (ChannelHistory channel : topic.channels) {
+      boolean exists = found.isPresent() && found.get().has(channel.name);
+      List<String> dead =
+          letters.stream()
+              .filter(letter -> letter.channel().equals(channel.name))
+              .map(letter -> new String(letter.body(), ISO_8859_1))
+              .toList();
+      List<String> unfinished = exists ? found.get().unfinished(channel.name) : List.of();
+      rule.checkChannel(channel, exists, numbers(unfinished), numbers(dead));
+    }
+    rule.checkHeld(topic, numbers(found.isPresent() ? found.get().unfinished("new") : List.of()));
+  }
+
+  private static Set<Long> numbers(List<String> texts) {
+    return texts.stream()
+        .flatMap(text -> Run.NUMBER.matcher(text).results())
+        .map(found -> Long.valueOf(found.group(1)))
+        .collect(Collectors.toSet());
+  }
+}

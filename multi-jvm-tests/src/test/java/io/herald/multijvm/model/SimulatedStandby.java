@@ -1,0 +1,133 @@
+package io.herald.multijvm.model;
+
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.simulation.MemoryStore;
+import io.herald.multijvm.simulation.SimulatedDisk;
+import io.herald.multijvm.simulation.Simulation;
+import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.backup.Destination;
+import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.PointKey;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.backup.Restore;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Queue;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A process that brings one directory to each point in turn, as {@code herald restore --follow}
+ * does, and checks it. It reads copies of the destination, so it misses no point, and an object
+ * that is written too late or deleted too early is missing.
+ */
+final class SimulatedStandby {
+  private final Run run;
+  private final Tally situations;
+  private final Duration keep;
+  private final Simulation simulation = Host.running().simulation();
+  private final SimulatedDisk disk = new SimulatedDisk(simulation, "standby", 1L << 30);
+  private final NavigableMap<String, byte[]> visible = new TreeMap<>();
+  private final Queue<Copy> unchecked = new ArrayDeque<>();
+  private final Set<PointKey> checked = new HashSet<>();
+  private CompletableFuture<Void> copyAdded = new CompletableFuture<>();
+  private Host host;
+
+  private record Copy(Map<String, byte[]> objects, boolean verifiesAllPoints) {}
+
+  SimulatedStandby(Run run, Tally situations, Duration keep) {
+    this.run = run;
+    this.situations = situations;
+    this.keep = keep;
+    start();
+  }
+
+  private void start() {
+    host = simulation.new Host("standby", 64 << 20);
+    disk.mount(host, this::crash);
+    host.after(0, this::follow);
+  }
+
+  /** Kills the process just before one of its next changes or fsyncs, counted from 1. */
+  void killAt(int operation) {
+    disk.crashAt(operation);
+  }
+
+  private void crash() {
+    Host killed = host;
+    disk.unmount();
+    if (simulation.random().nextBoolean()) {
+      disk.cutPower();
+    }
+    situations.count("killed standby", true);
+    run.note("the standby is killed");
+    start();
+    killed.kill();
+  }
+
+  /** Checks the new points among these objects soon, and optionally runs {@code herald verify}. */
+  void check(Map<String, byte[]> objects, boolean verifiesAllPoints) {
+    unchecked.add(new Copy(new TreeMap<>(objects), verifiesAllPoints));
+    copyAdded.complete(null);
+  }
+
+  boolean isIdle() {
+    return unchecked.isEmpty();
+  }
+
+  void stop() {
+    host.kill();
+  }
+
+  private void follow() {
+    Destination destination = new MemoryStore(visible).open();
+    try (Restore restore = Restore.open(destination, disk.path(), Set.of(), false)) {
+      for (; ; unchecked.remove()) {
+        if (unchecked.isEmpty()) {
+          copyAdded = new CompletableFuture<>();
+          host.await(copyAdded);
+        }
+        visible.clear();
+        visible.putAll(unchecked.element().objects());
+        List<PointKey> points = destination.points();
+        for (PointKey point : points.stream().filter(each -> !checked.contains(each)).toList()) {
+          restore.moveTo(point, Progress.NONE);
+          new RestoredPoint(run, disk.path(), restore.point().orElseThrow())
+              .check(point.isDamaged());
+          checked.add(point);
+          situations.count("checked point", true);
+        }
+        if (!points.isEmpty() && unchecked.element().verifiesAllPoints()) {
+          verify(destination, points.get(0), points.get(points.size() - 1));
+        }
+      }
+    } catch (Finding finding) {
+      run.fail(finding);
+    } catch (IOException failure) {
+      var finding = new Finding(Invariant.I16_BACKED_UP, "a point does not restore: " + failure);
+      finding.addSuppressed(failure);
+      run.fail(finding);
+    }
+  }
+
+  private void verify(Destination destination, PointKey oldest, PointKey newest)
+      throws IOException {
+    List<String> damage = PointCheck.of(destination, Progress.NONE).damage();
+    boolean isExpected =
+        newest.isDamaged() && damage.stream().allMatch(line -> line.startsWith("damage in "));
+    if (!damage.isEmpty() && !isExpected) {
+      throw new Finding(Invariant.I16_BACKED_UP, "the destination has " + damage);
+    } else if (oldest.number() > 1
+        && oldest.endedMillis() > newest.endedMillis() - keep.toMillis()) {
+      throw new Finding(Invariant.I16_BACKED_UP, "points before " + oldest + " expired too early");
+    }
+    situations.count("expired point", oldest.number() > 1);
+  }
+}
