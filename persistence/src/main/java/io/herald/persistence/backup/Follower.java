@@ -2,6 +2,7 @@ package io.herald.persistence.backup;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.file.IoCallable;
 import io.herald.persistence.archive.Workers;
 import io.herald.persistence.backup.BackupException.Kind;
 import java.io.IOException;
@@ -97,13 +98,13 @@ public final class Follower {
     long due = NodeClock.millis() - periodMillis();
     List<Position> rewinds = Rewrites.choose(index, due, REWRITE_BYTES + lastBytes, unreadable);
     try (InputStream in = open(source, base, rewinds)) {
-      var stream = new BackupStream(in);
+      BackupStream stream = inTransit(() -> new BackupStream(in));
       claim(stream.site());
       long number = newest == null ? 1 : newest.number() + 1;
       var uploads =
           new Uploads(
               destination.bucket(), index, content -> DataKey.of(number, id, objects++, content));
-      Point point = read(stream, guarded(uploads, rewinds), progress);
+      Point point = inTransit(() -> stream.read(guarded(uploads, rewinds), progress));
       uploads.finish();
       Stored stored = commit(number, point, uploads.bytes());
       previous = OptionalLong.of(point.id());
@@ -135,12 +136,11 @@ public final class Follower {
   }
 
   /** A stream that was damaged or cut on its way is worth another attempt. */
-  private static Point read(BackupStream stream, PointSink sink, PointSink.Progress progress)
-      throws IOException {
+  private static <T> T inTransit(IoCallable<T> read) throws IOException {
     try {
-      return stream.read(sink, progress);
-    } catch (BackupException inTransit) {
-      throw new IOException(inTransit.getMessage(), inTransit);
+      return read.run();
+    } catch (BackupException damaged) {
+      throw new IOException(damaged.getMessage(), damaged);
     }
   }
 
