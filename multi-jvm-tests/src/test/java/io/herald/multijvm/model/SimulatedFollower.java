@@ -23,7 +23,6 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Runs the real {@link Follower} in the background, as {@code herald backup --follow} under a
@@ -40,6 +39,9 @@ import java.util.concurrent.TimeUnit;
  */
 final class SimulatedFollower {
   private static final Duration RETRY = Duration.ofMillis(300);
+
+  /** Longer than any change of an earlier process takes to arrive. */
+  private static final Duration STARTUP = Duration.ofMillis(30);
 
   final SimulatedStandby standby;
 
@@ -92,7 +94,7 @@ final class SimulatedFollower {
   private void start() {
     isExpiring = false;
     host = simulation.new Host("follower", 64 << 20);
-    host.after(TimeUnit.MILLISECONDS.toNanos(1), this::takePoints);
+    host.after(STARTUP.toNanos(), this::takePoints);
   }
 
   private void takePoints() {
@@ -233,7 +235,7 @@ final class SimulatedFollower {
   /** Ends the processes after all points have been checked. */
   void stop() throws Exception {
     host.kill();
-    clients.pause(TimeUnit.MILLISECONDS.toNanos(30)); // for the changes that are on their way
+    clients.pause(STARTUP.toNanos());
     standby.check(objects, true);
     run.await(() -> "the standby hangs", standby::isIdle);
     standby.stop();
