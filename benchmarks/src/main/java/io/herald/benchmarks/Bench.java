@@ -71,6 +71,9 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--signal", defaultValue = "KILL")
   private Signal signal;
 
+  @Option(names = "--backup", split = ",", arity = "0..1", fallbackValue = "age,peak,idle")
+  private List<BackupBench.Part> backupParts;
+
   private enum Signal {
     KILL,
     STOP,
@@ -80,6 +83,7 @@ public final class Bench implements Callable<Integer> {
   public static void main(String[] args) {
     CommandLine line =
         new CommandLine(new Bench())
+            .setCaseInsensitiveEnumValuesAllowed(true)
             .setParameterExceptionHandler(
                 (wrong, given) -> {
                   System.err.println(
@@ -111,12 +115,16 @@ public final class Bench implements Callable<Integer> {
       System.out.println("Updated " + Report.PAGE + " and " + Report.CHART);
       return 0;
     }
+    if (rounds < 1) {
+      throw new IllegalArgumentException("--rounds must be at least 1");
+    }
+    if (backupParts != null) {
+      new BackupBench(rounds, scale).run(backupParts);
+      return 0;
+    }
     if (brokers.isEmpty()) {
       throw new IllegalArgumentException(
           "no broker given; specify one as name=host:tcpPort/httpPort@pid");
-    }
-    if (rounds < 1) {
-      throw new IllegalArgumentException("--rounds must be at least 1");
     }
     List<Target> targets = brokers.stream().map(Target::parse).toList();
     var cluster = new Failover(targets, duration(seconds > 0 ? seconds : ROW_SECONDS * scale));

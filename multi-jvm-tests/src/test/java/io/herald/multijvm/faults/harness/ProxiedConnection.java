@@ -1,5 +1,6 @@
 package io.herald.multijvm.faults.harness;
 
+import io.herald.testkit.DelayedInput;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

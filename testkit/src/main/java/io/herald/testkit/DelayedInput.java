@@ -1,4 +1,4 @@
-package io.herald.multijvm.faults.harness;
+package io.herald.testkit;
 
 import java.io.IOException;
 import java.io.InputStream;
@@ -11,7 +11,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.locks.LockSupport;
 
 /** Delays a stream without limiting its throughput, as a long link does. */
-final class DelayedInput extends InputStream {
+public final class DelayedInput extends InputStream {
   private static final int CHUNK_BYTES = 64 << 10;
   private static final int CHUNKS_MAX = 1024;
 
@@ -22,7 +22,7 @@ final class DelayedInput extends InputStream {
   private final Thread reader;
   private ByteBuffer current = ByteBuffer.allocate(0);
 
-  DelayedInput(InputStream in, Duration latency) {
+  public DelayedInput(InputStream in, Duration latency) {
     reader = new Thread(() -> readAll(in, latency.toNanos()), "proxy-latency");
     reader.setDaemon(true);
     reader.start();
