@@ -437,3 +437,23 @@ groups:
         annotations:
           summary: "The receiver of the pipe {{ $labels.instance }} rejected messages without identifying them"
           description: "The pipe's log has the reason. Fix it, then replay the channel while the topic retains the messages."
+
+  - name: herald-backups
+    interval: 30s
+    rules:
+      - alert: HeraldBackupDamaged
+        expr: herald_backup_follower_damaged_logs > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The newest backup point of {{ $labels.instance }} lacks records that the node could not read"
+          description: "The log of herald backup names the damage. Run herald verify, and restore from an earlier point before it expires."
+
+      - alert: HeraldStandbyStale
+        expr: |-
+          up{job="herald-standby"} == 0
+          or time() - herald_standby_last_point_timestamp_seconds > 300
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "The standby {{ $labels.instance }} is down, or more than five minutes behind"
+          description: "Check the logs of herald restore --follow and of herald backup."

@@ -136,6 +136,10 @@ make_debian_package() {
   # Without the comment on how to install it.
   sed "1,/^# To customize/d; s|/opt/herald/herald|/usr/bin/herald|" "$1/herald.service" \
     >"$root/usr/lib/systemd/system/herald.service"
+  for unit in herald-backup.service herald-standby.service; do # only examples
+    sed "s|/opt/herald/herald |/usr/bin/herald |; s|/opt/herald/|/usr/share/doc/herald/|" "$1/$unit" \
+      >"$share/doc/herald/$unit"
+  done
   cp "$sources"/debian/conffiles "$sources"/debian/p* "$root/DEBIAN"
   size=$(du -sk --exclude=DEBIAN "$root" | cut -f 1)
   sed "s/VERSION/$number/; s/SIZE/$size/; s/ARCHITECTURE/$architecture/" "$sources/debian/control" >"$root/DEBIAN/control"

@@ -39,11 +39,20 @@ tokens:
   secret: "" # has the file from "herald token" in the key "callers"; empty = no authentication
   adminKey: admin-token # its key with an admin token, for scaling down
   metricsKey: metrics-token # its key with a monitor token, for the ServiceMonitor
+  backupKey: backup-token # its key with an admin token, for the backup
 
 archive:
   url: "" # s3://bucket/prefix
   endpoint: "" # empty = Amazon S3
   secret: "" # has variables such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION
+
+# A continuous backup, which runs "herald backup --follow" in a pod of its own.
+backup:
+  url: "" # s3://bucket/prefix; empty = no backup
+  endpoint: "" # empty = Amazon S3
+  secret: "" # has variables such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION
+  interval: "" # between two points; empty = 5s
+  keep: "" # how far back it can be restored; empty = as before, or 7d
 
 # Resources for the Prometheus Operator.
 monitoring:
@@ -70,7 +79,7 @@ namespaceOverride: ""
 
 commonLabels: {} # for all resources and pods
 commonAnnotations: {} # for all resources
-podAnnotations: {} # for the pods of the nodes and the hook
+podAnnotations: {} # for all pods
 serviceAccountAnnotations: {}
 
 # The chart reads imageRegistry, imagePullSecrets and defaultStorageClass.
@@ -80,9 +89,10 @@ global: {}
 # name, or volume mounts by path, and a list without names is replaced. "$patch: delete" deletes the
 # key or item that contains it.
 patches:
-  pods: {} # applies to both kinds of pod, before their own patches
+  pods: {} # applies to all pods, before their own patches
   nodePod: {} # its container is "herald"
   hookPod: {} # its container is "scale-down"
+  backupPod: {} # its container is "backup"
   service: {}
   nodesService: {}
   consoleService: {}

@@ -2,7 +2,8 @@
 # docs/reference/alerts.md, which gives the alert and its deadline.
 #
 # A series is "NODES METRIC{LABELS}". Nodes a, b and c are one cluster, x is a node with the same
-# name as a in another cluster, and p is a pipe. Its values are by minute since the failure began.
+# name as a in another cluster, p is a pipe, f a backup's follower and s a standby. Its values are
+# by minute since the failure began.
 # A value is "gone", or a sum of constants, rates ("5/s") and sawtooth rates ("5/s%70", in seconds).
 # While a node's "up" is not 1, its other series are gone. The failure begins at Unix time 900.
 healthy:
@@ -189,6 +190,23 @@ cases:
       - "Other failures: The last daily backup is 30 hours old"
     series:
       a herald_backup_last_point_timestamp_seconds: -107100
+
+  - failures:
+      - "Other failures: A continuous backup lacks records that the node could not read"
+    series:
+      f up: 1
+      f herald_backup_follower_damaged_logs: {before: 0, 0: 1}
+
+  - failures:
+      - "Other failures: A standby is down"
+    series:
+      s up: {before: 1, 0: 0}
+
+  - failures:
+      - "Other failures: A standby applies no more points"
+    series:
+      s up: 1
+      s herald_standby_last_point_timestamp_seconds: {before: 1/s, 0: 900}
 
   - failures:
       - "Other failures: A changed certificate, key or CA file is invalid"
@@ -549,6 +567,8 @@ cases:
       a herald_backup_last_point_timestamp_seconds: {before: 1/s, 0: 900, 2: 900 1/s}
       a herald_backup_interval_seconds: 5
       x herald_backup_last_point_timestamp_seconds: -89100
+      s up: 1
+      s herald_standby_last_point_timestamp_seconds: {before: 1/s, 0: 900, 2: 900 1/s}
 
   - harmless: one large file
     minutes: 90

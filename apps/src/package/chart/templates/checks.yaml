@@ -17,6 +17,9 @@
 {{- if and (or .Values.archive.endpoint .Values.archive.secret) (not .Values.archive.url) }}
   {{- fail "archive.endpoint and archive.secret need archive.url" }}
 {{- end }}
+{{- if and (not .Values.backup.url) (values .Values.backup | compact) }}
+  {{- fail "the other values of backup need backup.url" }}
+{{- end }}
 {{- if and .Values.zones.enabled (gt $replicas 3) (not .Values.zones.kubectlImage) (semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version) }}
   {{- fail "more than three nodes must know their zones, and Kubernetes before 1.35 does not tell them: set zones.kubectlImage to an image with sh and kubectl" }}
 {{- end }}

@@ -225,13 +225,23 @@ class ReferenceTest {
       }
     }
     addMetrics(rows, ROOT.resolve("tools/src/main/java/io/herald/tools/PipeRun.java"));
+    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/admin/ContinuousBackup.java"));
+    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/admin/Standby.java"));
     for (Count count : Count.CHANNEL_COUNTERS) {
       String name = "herald_channel_" + count.label() + "_messages";
       addMetric(rows, name, "counter", "", count.description());
     }
     Map<String, String> regions = new HashMap<>();
     for (String prefix :
-        List.of("herald_topic_", "herald_channel_", "herald_raft_", "herald_pipe_", "nsq_", "")) {
+        List.of(
+            "herald_topic_",
+            "herald_channel_",
+            "herald_raft_",
+            "herald_pipe_",
+            "herald_backup_follower_",
+            "herald_standby_",
+            "nsq_",
+            "")) {
       List<String> names = rows.keySet().stream().filter(name -> name.startsWith(prefix)).toList();
       List<String> section = new ArrayList<>();
       names.forEach(name -> section.add(rows.remove(name)));
@@ -242,7 +252,7 @@ class ReferenceTest {
 
   private static void addMetrics(Map<String, String> rows, Path file) throws IOException {
     String source = Files.readString(file).replaceAll("\"\\s*\\+\\s*\"", "");
-    String prefix = first("\\.name\\(\"(\\w+)\" \\+ name\\)", source);
+    String prefix = first("\\(\"(herald_\\w+)\" \\+ name[,)]", source);
     for (Matcher call = METRIC_CALL.matcher(source); call.find(); ) {
       String before = source.substring(0, call.start());
       String help =

@@ -101,6 +101,8 @@ echo "$@"
     assertThat(argumentFiles("pipe"))
         .contains("long-running.options")
         .doesNotContain("node.options");
+    assertThat(argumentFiles("backup dest --follow")).contains("long-running.options");
+    assertThat(argumentFiles("restore dest --follow")).contains("long-running.options");
     assertThat(argumentFiles("start --test")).contains("common.options", "short-lived.options");
     assertThat(argumentFiles("topic list")).contains("short-lived.options");
   }

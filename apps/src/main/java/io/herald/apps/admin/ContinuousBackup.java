@@ -108,7 +108,7 @@ final class ContinuousBackup {
         () -> follower.newest().map(PointKey::beganMillis).orElse(0L) / 1000.0);
     metrics.gauge(
         "herald_backup_follower_damaged_logs",
-        "Logs in that point of which the node could not read all records.",
+        "Logs in the newest point of which the node could not read all records.",
         () -> damagedLogs);
     metrics.counter("herald_backup_follower_points", "Points stored.", points::get);
     metrics.counter(

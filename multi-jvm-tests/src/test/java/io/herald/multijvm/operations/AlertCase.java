@@ -79,10 +79,12 @@ record AlertCase(JsonNode source, Map<String, NavigableMap<Integer, String>> ser
   private static String withTarget(String key) {
     char node = key.charAt(0);
     char pod = node == 'x' ? 'a' : node;
+    String job =
+        Map.of('p', "herald-pipe", 'f', "herald-backup", 's', "herald-standby")
+            .getOrDefault(node, "herald");
     String target =
         "{job='%s',namespace='%s',service='herald',endpoint='http',instance='%s',pod='%s'"
-            .formatted(
-                node == 'p' ? "herald-pipe" : "herald", node == 'x' ? "other" : "main", pod, pod);
+            .formatted(job, node == 'x' ? "other" : "main", pod, pod);
     String metric = key.substring(2);
     return metric.contains("{") ? metric.replace("{", target + ",") : metric + target + "}";
   }

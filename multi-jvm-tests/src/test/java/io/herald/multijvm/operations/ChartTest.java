@@ -242,6 +242,7 @@ class ChartTest {
         "settings.store=cassandra | the chart controls it",
         "settings.data-path=/x | the chart controls it",
         "archive.secret=s3 | need archive.url",
+        "backup.secret=s3 | need backup.url",
         "replicas=6,zones.enabled=true | zones.kubectlImage"
       })
   void invalidValuesAreRejectedWithTheReason(String values, String reason) throws IOException {
@@ -264,6 +265,42 @@ class ChartTest {
             "--admin-user=a",
             "--admin-user=b");
     assertThat(container.at("/envFrom/0/secretRef/name").asText()).isEqualTo("s3");
+  }
+
+  @Test
+  void oneBackupPodFollowsTheNodesWithItsOwnSecrets() throws IOException {
+    assertThat(render("replicas=3").keySet()).noneMatch(name -> name.endsWith("-backup"));
+    assertThat(render("backup.url=s3://b/p,replicas=1").get("Deployment/shop-herald-backup"))
+        .asString()
+        .contains("\"--server=http://node-shop-herald-0.shop-herald-nodes.mq.svc:4151\"");
+    String values =
+        "backup.url=s3://b/p,backup.secret=s3,backup.keep=2d,tls.secret=tls,tokens.secret=tokens,replicas=5,monitoring.serviceMonitor=true";
+    Map<String, JsonNode> specs = render(values);
+    JsonNode backup = specs.get("Deployment/shop-herald-backup");
+    assertThat(backup.get("replicas").asInt()).isOne();
+    assertThat(backup.at("/strategy/type").asText()).isEqualTo("Recreate");
+    JsonNode pod = backup.at("/template/spec");
+    assertThat(pod.at("/containers/0/command"))
+        .extracting(JsonNode::asText)
+        .containsExactly(
+            "herald",
+            "backup",
+            "s3://b/p",
+            "--follow",
+            "--server=@0.#,@1.#,@2.#"
+                .replace("@", "https://shop-herald-")
+                .replace("#", "shop-herald-nodes.mq.svc:4152"),
+            "--metrics-address=:9100",
+            "--keep=2d",
+            "--tls-root-ca-file=/etc/herald/tls/ca.crt",
+            "--token-file=/etc/herald/tokens/backup");
+    assertThat(pod.at("/containers/0/envFrom/0/secretRef/name").asText()).isEqualTo("s3");
+    assertThat(pod.get("volumes").findValuesAsText("key"))
+        .containsExactly("ca.crt", "backup-token");
+    assertThat(backup.at("/template/metadata/labels").properties())
+        .containsAll(specs.get("Service/shop-herald-backup").get("selector").properties())
+        .doesNotContainAnyElementsOf(specs.get("Service/shop-herald").get("selector").properties());
+    assertThat(specs).containsKey("ServiceMonitor/shop-herald-backup");
   }
 
   @Test
