@@ -6,19 +6,22 @@ import io.herald.persistence.MissingSegments;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ObjectKeys;
 import io.herald.persistence.archive.OfflineArchive;
+import io.herald.persistence.backup.RestoredArchive;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
+import java.io.IOException;
 import java.io.PrintStream;
 import java.util.List;
 import picocli.CommandLine.Option;
 
-/** The options with which a command checks the archived segments of a data directory. */
+/** The options with which a command reaches the archive of a data directory. */
 final class ArchiveOptions {
   @Option(
       names = "--archive",
       paramLabel = "LOCATION",
       description =
-          "The archive that the data directory uses. Its evicted segments are downloaded and checked.")
+          "The archive that the data directory uses. verify downloads and checks its evicted"
+              + " segments, and restore writes them there instead of to the disk.")
   private String archive = "";
 
   @Option(
@@ -33,6 +36,23 @@ final class ArchiveOptions {
   private boolean virtualHost;
 
   private record Evicted(PartitionId partition, Segment segment) {}
+
+  boolean isUsed() {
+    return !archive.isEmpty() || !endpoint.isEmpty() || virtualHost;
+  }
+
+  /** Opens the archive for a restore; null if there is none. */
+  RestoredArchive openToRestore() throws IOException {
+    ArchiveSettings settings = ArchiveSettings.forReading(archive, endpoint, virtualHost);
+    if (!isUsed()) {
+      return null;
+    } else if (archive.isEmpty() || (archive.contains("://") && settings.bucket().isEmpty())) {
+      throw new IOException("--archive must be a directory or s3://BUCKET/PREFIX");
+    } else if (!endpoint.isEmpty() && !DestinationOptions.isEndpoint(endpoint)) {
+      throw new IOException("--archive-endpoint must be an http:// or https:// URL");
+    }
+    return RestoredArchive.open(settings);
+  }
 
   /**
    * Downloads and verifies each segment that exists only in the archive, and prints the findings.

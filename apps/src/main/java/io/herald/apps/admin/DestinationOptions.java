@@ -32,6 +32,10 @@ final class DestinationOptions {
             || FileStatus.isDirectory(Path.of(location)));
   }
 
+  static boolean isEndpoint(String url) {
+    return url.matches("https?://[^/ @]+(/\\S*)?");
+  }
+
   Destination open(String location) throws IOException {
     return Destination.open(settings(location));
   }
@@ -49,7 +53,7 @@ final class DestinationOptions {
     ArchiveSettings settings = ArchiveSettings.forReading(location, endpoint, virtualHost);
     if (location.isEmpty() || (location.contains("://") && settings.bucket().isEmpty())) {
       throw new IOException("'" + location + "' is neither a path nor s3://BUCKET/PREFIX");
-    } else if (!endpoint.isEmpty() && !endpoint.matches("https?://[^/ @]+(/\\S*)?")) {
+    } else if (!endpoint.isEmpty() && !isEndpoint(endpoint)) {
       throw new IOException("--endpoint must be an http:// or https:// URL");
     }
     return settings;

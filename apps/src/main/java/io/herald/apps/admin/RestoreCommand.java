@@ -7,6 +7,7 @@ import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.Restore;
+import io.herald.persistence.backup.RestoredArchive;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.tools.MetricsServer;
 import io.herald.tools.StopSignals;
@@ -81,7 +82,11 @@ public final class RestoreCommand implements Callable<Integer> {
 
   @Mixin private DestinationOptions destinations;
 
+  @Mixin private ArchiveOptions archiveOptions;
+
   @Mixin private HttpOptions node;
+
+  private RestoredArchive archive; // null without --archive
 
   /** Restores some topics, or all if there are none, from one and the same point. */
   private interface Source {
@@ -97,14 +102,15 @@ public final class RestoreCommand implements Callable<Integer> {
   public Integer call() throws NodeException, InterruptedException {
     checkOptions();
     Optional<Instant> time = time();
-    try {
+    try (RestoredArchive opened = archiveOptions.openToRestore()) {
+      archive = opened;
       if (!follows && !promotes && !DestinationOptions.isDestination(location)) {
         checkFile(time);
         return restore(this::fromFile);
       }
       try (Destination destination = destinations.open(location)) {
         if (follows || promotes) {
-          return end(asStandby(new Standby(destination, dataPath, err)));
+          return end(asStandby(new Standby(destination, dataPath, archive, err)));
         }
         PointKey point = destination.select(time);
         return restore((topics, directory) -> fromPoint(destination, point, topics, directory));
@@ -127,6 +133,9 @@ public final class RestoreCommand implements Callable<Integer> {
     node.require(
         !isStandardInput() || (!isStandby && topic == null && at == null),
         "standard input can only be restored with --data-path alone");
+    node.require(
+        !archiveOptions.isUsed() || (topic == null && !isStandardInput()),
+        "--archive cannot be combined with --topic or standard input");
     if (dataPath != null) {
       node.requireNoSecurityFlags("--data-path");
     }
@@ -158,6 +167,10 @@ public final class RestoreCommand implements Callable<Integer> {
   }
 
   private PointCheck.Result fromFile(Set<String> topics, Path directory) throws IOException {
+    if (archive != null) {
+      return Restore.run(
+          Path.of(location), directory, archive, BackupText.progress("restored", err));
+    }
     try (InputStream backup = isStandardInput() ? in : Files.newInputStream(Path.of(location))) {
       return Restore.run(
           new BufferedInputStream(backup), directory, topics, BackupText.progress("restored", err));
@@ -168,6 +181,7 @@ public final class RestoreCommand implements Callable<Integer> {
       Destination destination, PointKey point, Set<String> topics, Path directory)
       throws IOException {
     try (Restore restore = Restore.open(destination, directory, topics, false)) {
+      restore.evictTo(archive);
       restore.moveTo(point, BackupText.progress("restored", err));
       return restore.complete();
     }
@@ -215,6 +229,12 @@ public final class RestoreCommand implements Callable<Integer> {
     if (promotes && !point.isFinal()) {
       err.println(
           "that point is not final: the standby lacks what the original site has acknowledged since");
+    }
+    if (archive != null && archive.segments() > 0) {
+      err.printf(
+          "wrote %s to %s. Start the nodes with that --archive. They copy these objects, which you"
+              + " can delete once herald_archive_pending_bytes is 0 on all of them%n",
+          TextTable.count(archive.segments(), "evicted segment"), archive.location());
     }
     boolean isIntact = result.damage().isEmpty();
     err.println(dataPath + (isIntact ? " is complete" : " lacks the damaged records above"));

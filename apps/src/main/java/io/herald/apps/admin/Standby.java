@@ -6,6 +6,7 @@ import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.backup.Restore;
+import io.herald.persistence.backup.RestoredArchive;
 import io.herald.persistence.journal.DataDirectoryException;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.tools.MetricsServer;
@@ -26,15 +27,17 @@ final class Standby {
 
   private final Destination destination;
   private final Path directory;
+  private final RestoredArchive archive; // null without --archive
   private final PrintStream err;
   private final BackupText.Log log;
   private final AtomicLong failures = new AtomicLong();
   private volatile long beganMillis; // of the last point that was applied; 0 if none was
   private long number;
 
-  Standby(Destination destination, Path directory, PrintStream err) {
+  Standby(Destination destination, Path directory, RestoredArchive archive, PrintStream err) {
     this.destination = destination;
     this.directory = directory;
+    this.archive = archive;
     this.err = err;
     this.log = new BackupText.Log(err);
   }
@@ -54,7 +57,7 @@ final class Standby {
    * @throws IOException if it is stopped while the directory is not at a point
    */
   PointCheck.Result follow(StopSignals signals) throws IOException, InterruptedException {
-    try (Restore restore = Restore.open(destination, directory, Set.of(), true)) {
+    try (Restore restore = open()) {
       boolean isPromoted = false;
       while (!isPromoted && !signals.isStopRequested()) {
         try {
@@ -70,6 +73,12 @@ final class Standby {
       }
       return restore.complete();
     }
+  }
+
+  private Restore open() throws IOException {
+    Restore restore = Restore.open(destination, directory, Set.of(), true);
+    restore.evictTo(archive);
+    return restore;
   }
 
   /** Returns whether the directory is at the point that a standby has been promoted with. */
@@ -111,7 +120,7 @@ final class Standby {
   private Restore openToPromote() throws IOException {
     for (boolean isFirst = true; ; isFirst = false) {
       try {
-        return Restore.open(destination, directory, Set.of(), true);
+        return open();
       } catch (DataDirectoryException failure) {
         if (!failure.isLocked()) {
           throw failure;

@@ -3,10 +3,17 @@ package io.herald.multijvm.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.herald.config.ArchiveSettings;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
+import io.herald.persistence.backup.Destination;
+import io.herald.persistence.backup.PointKey;
+import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.backup.Restore;
+import io.herald.persistence.backup.RestoredArchive;
+import io.herald.persistence.journal.RestoreMark;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
@@ -19,8 +26,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -94,28 +103,93 @@ class TieredStorageTest extends ArchiveScenario {
   }
 
   @Test
-  void aRestoredNodeReadsButNeverDeletesTheObjectsOfTheOriginal() throws Exception {
+  void aStandbyWithTheSameArchiveOutlivesTheObjectsOfTheOriginal() throws Exception {
     BrokerProcess original = start(archiving("original"));
-    createChannel(original);
-    publish(original, 4);
-    awaitEvicted(original.dataPath());
-    Set<Path> originals = objects();
-    assertThat(originals).isNotEmpty();
-    String backup = files.resolve("backup").toString();
-    assertSucceeds("backup", backup, "--server=127.0.0.1:" + original.http().getPort());
-    assertSucceeds("restore", backup, "--data-path=" + files.resolve("restored"));
+    String archive = "--archive=" + files.resolve("archive");
+    String points = files.resolve("points") + "/";
+    followTwoPoints(original, points);
+    Set<Path> shared = objects();
+    String file = files.resolve("backup").toString();
+    assertSucceeds("backup", file, server(original));
 
-    BrokerProcess restored = start(archiving("restored"));
-    int before = published;
-    publish(restored, 2);
-    assertDeliversAll(restored);
-    Await.until("it has its own objects", LIMIT, this::owners, all -> all.size() == 2);
-    assertThat(isDeleted(restored)).isTrue();
-    Await.until("its own objects are deleted", LIMIT, this::owners, all -> all.size() == 1);
-    assertThat(objects()).containsAll(originals);
-    published = before;
-    assertDeliversAll(original);
-    assertThat(restored.loggedFailures()).isEmpty();
+    assertThat(restore(points, "standby", "--promote", archive)).contains("evicted segments to");
+    restore(points, "second", "--promote", archive);
+    assertThat(objects()).isEqualTo(shared);
+    assertThat(mark("second")).isEqualTo(mark("standby"));
+    restore(points, "local", "--promote");
+    assertThat(mark("local")).as("has other events").isNotEqualTo(mark("standby"));
+    restore(file, "from-file", archive);
+    restore(file, "from-file-too", "--archive=" + files.resolve("other"));
+    Stream.of("standby", "second", "from-file").forEach(name -> awaitEvicted(files.resolve(name)));
+    for (Path key : objects().stream().filter(each -> !shared.contains(each)).toList()) {
+      assertThat(files.resolve("other").resolve(key))
+          .as("concurrent restores write the same bytes")
+          .hasSameBinaryContentAs(files.resolve("archive").resolve(key));
+    }
+
+    assertThat(isDeleted(original)).isTrue();
+    Await.until("the original's objects are deleted", LIMIT, this::owners, all -> all.size() == 2);
+    Set<Path> restored = objects();
+    for (String name : List.of("standby", "from-file", "local")) {
+      BrokerProcess node = start(archiving(name));
+      assertDeliversAll(node);
+      Await.until("it has its own objects", LIMIT, this::owners, all -> all.size() == 3);
+      Await.until(node::logTail, LIMIT, () -> metric(node, "herald_archive_pending_bytes") == 0);
+      assertThat(isDeleted(node)).isTrue();
+      Await.until("only its own objects are deleted", LIMIT, this::objects, restored::equals);
+      assertThat(node.loggedFailures()).isEmpty();
+      node.close();
+    }
+  }
+
+  /** Between the points, the topic is replaced. A second standby lags behind. */
+  private void followTwoPoints(BrokerProcess original, String points) throws Exception {
+    storePoint(original, points);
+    var settings = ArchiveSettings.forReading(files.resolve("archive").toString(), "", false);
+    try (var destination = Destination.open(ArchiveSettings.forReading(points, "", false));
+        var archive = RestoredArchive.open(settings);
+        var lagging = RestoredArchive.open(settings);
+        var standby = Restore.open(destination, files.resolve("standby"), Set.of(), true);
+        var second = Restore.open(destination, files.resolve("second"), Set.of(), true)) {
+      standby.evictTo(archive);
+      second.evictTo(lagging);
+      PointKey first = destination.newest().orElseThrow();
+      standby.moveTo(first, Progress.NONE);
+      Set<Path> old = objects();
+      assertThat(owners()).hasSize(2);
+      assertThat(isDeleted(original)).isTrue();
+      storePoint(original, points);
+      PointKey newest = destination.newest().orElseThrow();
+      standby.moveTo(newest, Progress.NONE);
+      Await.until("no old object", LIMIT, this::objects, all -> Collections.disjoint(all, old));
+      Set<Path> ahead = objects();
+      second.moveTo(first, Progress.NONE);
+      assertThat(objects()).containsAll(ahead);
+      second.moveTo(newest, Progress.NONE);
+      assertThat(objects()).isEqualTo(ahead);
+      assertThat(standby.complete().damage()).isEmpty();
+    }
+  }
+
+  private void storePoint(BrokerProcess node, String points) throws Exception {
+    published = 0;
+    createChannel(node);
+    publish(node, 4);
+    awaitEvicted(node.dataPath());
+    assertSucceeds("backup", points, server(node));
+  }
+
+  private static String server(BrokerProcess node) {
+    return "--server=127.0.0.1:" + node.http().getPort();
+  }
+
+  private String restore(String backup, String name, String... options) throws Exception {
+    Stream<String> command = Stream.of("restore", backup, "--data-path=" + files.resolve(name));
+    return assertSucceeds(Stream.concat(command, Stream.of(options)).toArray(String[]::new));
+  }
+
+  private String mark(String name) throws IOException {
+    return RestoreMark.point(files.resolve(name)).orElseThrow();
   }
 
   private static String assertSucceeds(String... command) throws Exception {
@@ -161,6 +235,49 @@ class TieredStorageTest extends ArchiveScenario {
 
     assertThat(verify(node, jvm, endpoint, true)).contains("the archive has intact objects");
     assertThat(verify(node, jvm, endpoint, false)).contains("endpoint: unknown host s3.test");
+  }
+
+  @Test
+  @Tag("s3")
+  void aBucketKeepsPointsUntilTheyExpire() throws Exception {
+    assumeTrue(Vendor.MINIO.isInstalled(), Vendor.MINIO.missing());
+    S3Server s3 = new S3Server(Vendor.MINIO, files.resolve("s3"));
+    running.add(s3);
+    String points = "s3://" + S3Server.BUCKET + "/points";
+    BrokerProcess original = start(archiving("original"));
+    createChannel(original);
+    for (int point = 0; point < 2; point++) {
+      publish(original, 2);
+      awaitEvicted(original.dataPath());
+      withS3(s3, "backup", points, server(original));
+    }
+    List<String> listed = withS3(s3, "backup", points, "--list").lines().toList();
+    assertThat(listed).hasSize(2);
+
+    Await.until(
+        () -> "the first point expires",
+        LIMIT,
+        () -> {
+          withS3(s3, "backup", points, "--keep=1s", server(original));
+          return !withS3(s3, "backup", points, "--list").contains(listed.get(0));
+        });
+    withS3(s3, "backup", points, server(original)); // deletes the objects of expired points
+    withS3(s3, "verify", "--backup=" + points);
+    String archive = "s3://" + S3Server.BUCKET + "/archive";
+    String data = "--data-path=" + files.resolve("restored");
+    String endpoint = "--archive-endpoint=" + s3.endpoint();
+    assertThat(withS3(s3, "restore", points, data, "--archive=" + archive, endpoint))
+        .contains("evicted segments to " + archive);
+    LaunchOptions options = archiving("restored").withWrapper(withCredentials()).with(endpoint);
+    assertDeliversAll(start(options.withHerald("--archive", archive)));
+  }
+
+  private static String withS3(S3Server s3, String... command) throws Exception {
+    List<String> wrapper = withCredentials();
+    wrapper.add("AWS_ENDPOINT_URL=" + s3.endpoint());
+    HeraldTool.Result result = HeraldTool.result(wrapper, List.of(), command);
+    assertThat(result.exitCode()).as(result.output()).isZero();
+    return result.output();
   }
 
   private static List<String> withCredentials() {

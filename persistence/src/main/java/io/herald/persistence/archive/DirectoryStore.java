@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -69,11 +70,16 @@ final class DirectoryStore implements ObjectStore {
   static void initialize(Path root) throws IOException {
     if (!FileStatus.exists(root)) {
       var owner = PosixFilePermissions.fromString("rwx------");
-      Files.createDirectory(root, PosixFilePermissions.asFileAttribute(owner));
+      try {
+        Files.createDirectory(root, PosixFilePermissions.asFileAttribute(owner));
+      } catch (FileAlreadyExistsException byAnotherProcess) {
+        // The restores of several nodes may share the directory.
+      }
       PrivateDirectory.sync(root.getParent());
     }
+    boolean isEmpty = FileStatus.list(root).stream().allMatch(file -> file.endsWith("lost+found"));
     if (!FileStatus.exists(root.resolve(MARKER))) {
-      if (!FileStatus.list(root).stream().allMatch(file -> file.endsWith("lost+found"))) {
+      if (!isEmpty) {
         throw new IOException(root + " is not empty, and has no " + MARKER + " file");
       }
       Files.write(root.resolve(MARKER), new byte[0]);

@@ -75,8 +75,10 @@ final class Bucket implements AutoCloseable {
 
   CompletableFuture<?> put(String key, ByteBuffer heap) {
     int start = heap.arrayOffset() + heap.position();
-    ObjectStore.Content content =
-        () -> new ByteArrayInputStream(heap.array(), start, heap.remaining());
+    return put(key, () -> new ByteArrayInputStream(heap.array(), start, heap.remaining()));
+  }
+
+  CompletableFuture<?> put(String key, ObjectStore.Content content) {
     return submit(
         "write",
         key,

@@ -49,6 +49,10 @@ final class PointReader {
     return key.of(site);
   }
 
+  long number() {
+    return key.number();
+  }
+
   PointKey chainStart() {
     return chainStart;
   }

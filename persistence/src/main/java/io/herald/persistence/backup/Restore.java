@@ -11,9 +11,12 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
+import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -35,6 +38,8 @@ public final class Restore implements AutoCloseable {
   private final Map<String, String> damage = new TreeMap<>();
   private final PointSink sink = new Writer();
   private PointReader reader; // null for a file
+  private String standbyName; // null unless it follows or promotes a destination
+  private RestoredArchive archive; // null if evicted segments stay in the directory
   private Point point; // null unless the directory is exactly at a point
 
   private Restore(RestoredStore store, Set<String> topics) {
@@ -52,7 +57,33 @@ public final class Restore implements AutoCloseable {
   public static PointCheck.Result run(
       InputStream backup, Path directory, Set<String> topics, Progress progress)
       throws IOException {
+    return run(backup, directory, topics, null, progress);
+  }
+
+  /** Restores a backup file with its evicted segments in an archive. Reads the file twice. */
+  public static PointCheck.Result run(
+      Path backup, Path directory, RestoredArchive archive, Progress progress) throws IOException {
+    try (FileChannel file = FileChannel.open(backup)) {
+      var check = new PointCheck(false);
+      archive.useOwner(new BackupStream(fromStart(file)).read(check, progress).name());
+      archive.expect(check.manifests());
+      return run(fromStart(file), directory, Set.of(), archive, progress);
+    }
+  }
+
+  private static InputStream fromStart(FileChannel file) throws IOException {
+    return new BufferedInputStream(Channels.newInputStream(file.position(0)));
+  }
+
+  private static PointCheck.Result run(
+      InputStream backup,
+      Path directory,
+      Set<String> topics,
+      RestoredArchive archive,
+      Progress progress)
+      throws IOException {
     try (var restore = new Restore(RestoredStore.open(directory, Optional.empty()), topics)) {
+      restore.archive = archive;
       try {
         for (String id : restore.store.ids()) {
           restore.store.delete(id);
@@ -80,7 +111,13 @@ public final class Restore implements AutoCloseable {
         updates ? destination.site().map(Point::namePrefix) : Optional.empty();
     var restore = new Restore(RestoredStore.open(directory, updatable), topics);
     restore.reader = new PointReader(destination);
+    restore.standbyName = updates ? destination.location() : null;
     return restore;
+  }
+
+  /** Puts evicted segments into an archive instead of the directory. Call it before any move. */
+  public void evictTo(RestoredArchive target) {
+    archive = target;
   }
 
   private boolean isWanted(String id) {
@@ -103,14 +140,31 @@ public final class Restore implements AutoCloseable {
       }
     }
     applied.keySet().retainAll(logs.keySet());
-    List<Entry> lacking = new ArrayList<>();
-    logs.forEach((id, entries) -> lacking.addAll(isWanted(id) ? lacking(id, entries) : List.of()));
-    var unused = reader.read(lacking, sink, progress);
+    if (archive != null) {
+      fetch(logs.keySet().stream().filter(LogKind.MANIFEST::has).toList(), progress);
+      // A standby deletes objects as it advances, so a single restore must not share its owner.
+      Point at = reader.point();
+      archive.useOwner(standbyName == null ? at.name() : at.site() + " in " + standbyName);
+      archive.moveTo(reader, store, this::fetch, sink, progress);
+    }
+    fetch(logs.keySet().stream().filter(id -> !archived().containsKey(id)).toList(), progress);
     store.sync();
     damage.clear();
     damage.putAll(reader.index().damage());
     damage.keySet().removeIf(id -> !isWanted(id));
     point = reader.point();
+  }
+
+  private void fetch(List<String> ids, Progress progress) throws IOException {
+    Map<String, List<Entry>> logs = reader.index().logs();
+    List<Entry> lacking = new ArrayList<>();
+    ids.stream().filter(this::isWanted).forEach(id -> lacking.addAll(lacking(id, logs.get(id))));
+    var unused = reader.read(lacking, sink, progress);
+  }
+
+  /** The objects of the segments that are in the archive instead of the directory. */
+  private Map<String, ArchivedCopy> archived() {
+    return archive == null ? Map.of() : archive.copies();
   }
 
   /** The entries after the last one that the directory ends with; all if there is none. */
@@ -132,8 +186,13 @@ public final class Restore implements AutoCloseable {
 
   /** Lets a node start on the directory, which must be at a point. */
   public PointCheck.Result complete() throws IOException {
+    if (archive != null && reader != null) {
+      archive.forgetListing();
+      archive.moveTo(reader, store, this::fetch, sink, (bytes, total) -> {});
+    }
     var check = new PointCheck(false);
     check.add(store.ids(), damage);
+    check.add(archived().keySet(), Map.of());
     for (String id : store.ids()) {
       if (LogKind.MANIFEST.has(id) || LogKind.TOPIC.has(id)) {
         check.replay(id, store.read(id));
@@ -148,22 +207,23 @@ public final class Restore implements AutoCloseable {
         store.markEndMissing(id);
       }
     }
-    store.complete(point.name());
+    store.complete(point.name() + (archive == null ? "" : archive.fingerprint()));
     return check.result(point);
   }
 
   /**
-   * Records that the segments are local, because the original site may delete its archived objects.
+   * Records where the segments are now, because the original site may delete its archived objects.
    * One that the backup lacks keeps referring to its object, which may still exist.
    */
   private void leaveArchive(String id, ManifestState manifest, Set<String> restored)
       throws IOException {
     for (Segment segment : manifest.segments()) {
       String log = PartitionId.of(id).segmentPersistenceId(segment.number());
-      if (segment.isArchived() && restored.contains(log) && !damage.containsKey(log)) {
+      boolean isLocal = restored.contains(log) && !damage.containsKey(log);
+      if (segment.isArchived() && (isLocal || archived().containsKey(log))) {
         var local = new ArchivedCopy(0, 0, 0, false, 0, segment.archived().loss());
-        var event =
-            new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), local);
+        ArchivedCopy copy = archived().getOrDefault(log, local);
+        var event = new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), copy);
         RecordSerializer serializer = StoredState.SERIALIZER;
         ByteBuffer payload = ByteBuffer.wrap(serializer.toBinary(event));
         store.append(id, serializer.identifier(), new Stored(serializer.manifest(event), payload));
@@ -185,7 +245,7 @@ public final class Restore implements AutoCloseable {
       } else if (!isWanted(id)) {
         return;
       }
-      applied.remove(id);
+      forget(id);
       try {
         write(piece, blocks);
       } catch (IOException failure) {
@@ -196,6 +256,16 @@ public final class Restore implements AutoCloseable {
         damage.put(id, piece.damage());
       }
       applied.put(id, piece);
+      if (archive != null && !damage.containsKey(id) && archive.archiveIfComplete(store, piece)) {
+        deleted(id);
+      }
+    }
+
+    private void forget(String id) {
+      applied.remove(id);
+      if (archive != null) {
+        archive.changed(id);
+      }
     }
 
     private void write(Piece piece, ByteBuffer blocks) throws IOException {
@@ -212,7 +282,7 @@ public final class Restore implements AutoCloseable {
 
     @Override
     public void deleted(String id) throws IOException {
-      applied.remove(id);
+      forget(id);
       damage.remove(id);
       store.delete(id);
     }

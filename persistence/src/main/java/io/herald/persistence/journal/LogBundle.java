@@ -134,10 +134,15 @@ public final class LogBundle implements AutoCloseable {
               : CompressedFileWriter.pieces(part.stored(), log.persistenceId(), part.summary()));
       table.putLong(part.bytes()).putLong(part.summary().lastSequenceNr());
     }
-    table.putInt(parts.size()).putInt(VERSION).putLong(MAGIC);
-    table.putInt(LogRecord.crc32c(table.slice(0, table.position()))).flip();
+    endTable(table, parts.size());
     sources.add(() -> table.hasRemaining() ? table : null);
     return new Pieces(sources);
+  }
+
+  /** Adds the trailer to the entries of the parts, and flips the buffer. */
+  static void endTable(ByteBuffer table, int parts) {
+    table.putInt(parts).putInt(VERSION).putLong(MAGIC);
+    table.putInt(LogRecord.crc32c(table.slice(0, table.position()))).flip();
   }
 
   private static IoCallable<ByteBuffer> copy(Part part) {

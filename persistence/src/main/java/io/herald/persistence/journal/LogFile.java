@@ -27,6 +27,7 @@ import java.util.concurrent.ThreadLocalRandom;
  */
 final class LogFile {
   static final int HEADER_BYTES = 16;
+  static final int INCARNATION_AT = 12;
   static final String SUFFIX = ".log";
 
   private static final long MAGIC = 0x48455241_4C444C47L;
@@ -112,7 +113,7 @@ final class LogFile {
         file.readFully(header, 0) == HEADER_BYTES
             && header.getLong(0) == MAGIC
             && header.getInt(8) == VERSION;
-    return isIntact ? OptionalInt.of(header.getInt(12)) : OptionalInt.empty();
+    return isIntact ? OptionalInt.of(header.getInt(INCARNATION_AT)) : OptionalInt.empty();
   }
 
   /** Distinguishes this file from an earlier, purged file with the same name. */

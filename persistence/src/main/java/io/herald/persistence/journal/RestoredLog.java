@@ -15,6 +15,7 @@ final class RestoredLog {
   private static final Storage DISK = new Storage.Disk();
   private static final int INDEX_INTERVAL_BYTES = 64 << 10;
   private static final int WINDOW_BYTES = 256 << 10;
+  private static final String TEMPORARY = "compressed.tmp";
 
   private final String id;
   private final Path directory;
@@ -161,7 +162,7 @@ final class RestoredLog {
     if (!file.isCreated() || FrameCodec.failure().isPresent()) {
       return;
     }
-    Path temporary = directory.resolve("compressed.tmp");
+    Path temporary = directory.resolve(TEMPORARY);
     try (Storage.File original = DISK.open(file.path())) {
       long estimate =
           (long) (file.end() * CompressedFileWriter.estimateRatio(original, file.end()));
@@ -180,8 +181,63 @@ final class RestoredLog {
     file.index().releaseMemory();
   }
 
+  /** See {@link RestoredStore#bundle}. */
+  Path bundle() throws IOException {
+    Path bundle = directory.resolve(TEMPORARY);
+    DISK.delete(bundle);
+    try (Storage.File original = CompressedFile.original(DISK.open(file.path()));
+        Storage.File target = DISK.create(bundle)) {
+      CompressedFile.Summary part =
+          CompressedFileWriter.write(
+              new WithoutIncarnation(original), file.end(), id, file.firstSequenceNr(), target);
+      var table = ByteBuffer.allocate(LogBundle.ENTRY_BYTES + LogBundle.TRAILER_BYTES);
+      LogBundle.endTable(table.putLong(part.storedBytes()).putLong(part.lastSequenceNr()), 1);
+      target.writeFully(table, part.storedBytes());
+    }
+    return bundle;
+  }
+
+  /** A log file whose only random bytes read as zeros. */
+  private record WithoutIncarnation(Storage.File file) implements Storage.File {
+    @Override
+    public int read(ByteBuffer target, long position) throws IOException {
+      int start = target.position();
+      int count = file.read(target, position);
+      long end = Math.min(LogFile.HEADER_BYTES, position + count);
+      for (long at = Math.max(position, LogFile.INCARNATION_AT); at < end; at++) {
+        target.put(start + (int) (at - position), (byte) 0);
+      }
+      return count;
+    }
+
+    @Override
+    public int write(ByteBuffer source, long position) throws IOException {
+      return file.write(source, position);
+    }
+
+    @Override
+    public void force() throws IOException {
+      file.force();
+    }
+
+    @Override
+    public void truncate(long bytes) throws IOException {
+      file.truncate(bytes);
+    }
+
+    @Override
+    public long bytes() throws IOException {
+      return file.bytes();
+    }
+
+    @Override
+    public void close() throws IOException {
+      file.close();
+    }
+  }
+
   void sync() throws IOException {
-    DISK.delete(directory.resolve("compressed.tmp")); // left by an interrupted restore
+    DISK.delete(directory.resolve(TEMPORARY)); // left by an interrupted restore
     for (Path each : List.of(directory, snapshots)) {
       if (FileStatus.exists(each)) {
         for (Path child : FileStatus.list(each)) {

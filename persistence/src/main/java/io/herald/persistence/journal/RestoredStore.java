@@ -183,6 +183,15 @@ public final class RestoredStore implements AutoCloseable {
     }
   }
 
+  /**
+   * Writes a log as a {@link LogBundle}, to a file that is deleted with the log. Equal records give
+   * equal bytes.
+   */
+  public Path bundle(String persistenceId) throws IOException {
+    unsynced.add(persistenceId); // a sync deletes the file if the log stays
+    return logs.get(persistenceId).bundle();
+  }
+
   public void delete(String persistenceId) throws IOException {
     unsynced.add(persistenceId);
     if (logs.containsKey(persistenceId)) {
