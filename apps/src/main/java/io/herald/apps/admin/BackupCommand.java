@@ -195,7 +195,7 @@ public final class BackupCommand implements Callable<Integer> {
       }
     } else {
       result = save(Path.of(location).toAbsolutePath());
-      if (topics.isEmpty()) {
+      if (topics.isEmpty() && result.damage().isEmpty()) {
         ContinuousBackup.reportStored(node.client(), result.point().beganMillis(), Duration.ZERO)
             .ifPresent(err::println);
       }

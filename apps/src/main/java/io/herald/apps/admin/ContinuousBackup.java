@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.cluster.runtime.DaemonThread;
 import io.herald.common.text.GoDuration;
 import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.Destination;
@@ -20,12 +21,21 @@ import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Stores points in a destination: one, or one after another until it is stopped or superseded. */
 final class ContinuousBackup {
+  private static final Logger LOG = LoggerFactory.getLogger(ContinuousBackup.class);
+  private static final long RENEW_MILLIS = 500;
   private static final Duration RETRY = Duration.ofSeconds(1);
 
+  private final ScheduledExecutorService background =
+      Executors.newScheduledThreadPool(2, new DaemonThread("herald-backup-upkeep"));
   private final NodeClient client;
   private final Destination destination;
   private final Duration interval;
@@ -75,9 +85,12 @@ final class ContinuousBackup {
       throw new IOException(
           destination.location() + " has been promoted to a standby; use a new destination");
     }
+    startRenewing();
     try {
       Follower.Stored stored = follower.takePoint(this::open, BackupText.progress("saved", err));
-      reportStored(client, stored.key().beganMillis(), interval).ifPresent(err::println);
+      if (stored.damage().isEmpty()) {
+        reportStored(client, stored.key().beganMillis(), interval).ifPresent(err::println);
+      }
       follower.expire();
       return PointCheck.lines(stored.damage());
     } finally {
@@ -125,6 +138,7 @@ final class ContinuousBackup {
    *     another follower takes over
    */
   void follow(StopSignals signals) throws IOException, InterruptedException {
+    startRenewing();
     try {
       while (!signals.isStopRequested()) {
         long start = System.nanoTime();
@@ -207,11 +221,9 @@ final class ContinuousBackup {
             && System.nanoTime() - expiryNanos < Duration.ofMinutes(1).toNanos();
     if (expiry.isDone() && !hasJustFailed && follower.isExpiryDue()) {
       var run = new CompletableFuture<Void>();
-      var thread = new Thread(() -> expire(run), "herald-backup-expiry");
-      thread.setDaemon(true);
       expiry = run;
       expiryNanos = System.nanoTime();
-      thread.start();
+      background.execute(() -> expire(run));
     }
   }
 
@@ -248,7 +260,20 @@ final class ContinuousBackup {
     client.useNextNode();
   }
 
+  private void startRenewing() {
+    Runnable renew =
+        () -> {
+          try {
+            follower.renew();
+          } catch (IOException failure) {
+            LOG.debug("Cannot renew the lease; the next point reports why", failure);
+          }
+        };
+    var unused = background.scheduleWithFixedDelay(renew, 0, RENEW_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
   private void release() {
+    background.shutdown();
     try {
       follower.release();
     } catch (IOException harmless) {

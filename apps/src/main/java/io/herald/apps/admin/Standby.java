@@ -57,6 +57,7 @@ final class Standby {
    * @throws IOException if it is stopped while the directory is not at a point
    */
   PointCheck.Result follow(StopSignals signals) throws IOException, InterruptedException {
+    awaitFirstPoint(signals);
     try (Restore restore = open()) {
       boolean isPromoted = false;
       while (!isPromoted && !signals.isStopRequested()) {
@@ -75,6 +76,20 @@ final class Standby {
     }
   }
 
+  /** The directory belongs to one site, which is known only once the destination has a point. */
+  private void awaitFirstPoint(StopSignals signals) throws IOException, InterruptedException {
+    do {
+      try {
+        var unused = destination.select(Optional.empty());
+        return;
+      } catch (IOException failure) {
+        failures.incrementAndGet();
+        log.failed("waiting for a point: " + FileErrors.describe(failure));
+      }
+    } while (!signals.await(POLL));
+    throw new IOException("it was stopped before the backup had a point");
+  }
+
   private Restore open() throws IOException {
     Restore restore = Restore.open(destination, directory, Set.of(), true);
     restore.evictTo(archive);
@@ -85,8 +100,8 @@ final class Standby {
   private boolean advance(Restore restore, StopSignals signals) throws IOException {
     Optional<PointKey> promoted = destination.promoted();
     Optional<PointKey> target = promoted;
-    if (promoted.isEmpty() && (restore.point().isEmpty() || destination.hasPointAfter(number))) {
-      target = destination.newest();
+    if (promoted.isEmpty() && (restore.point().isEmpty() || destination.hasMovedOn(number))) {
+      target = Optional.of(destination.select(Optional.empty()));
     }
     if (target.isPresent()) {
       Progress shown = BackupText.progressIfLarge("restored", err);

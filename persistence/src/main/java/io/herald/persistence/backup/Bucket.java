@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToLongFunction;
 
 /**
  * The objects of a {@link Destination}. Requests run in parallel and have a timeout, and their
@@ -25,20 +26,23 @@ import java.util.concurrent.CompletableFuture;
  */
 final class Bucket implements AutoCloseable {
   /** The requests that one operation runs at a time, which hides the latency of a remote site. */
-  static final int PARALLEL = 8;
+  private static final int PARALLEL = 8;
+
+  /** The memory that those requests may use, unless a single one needs more. */
+  private static final long PARALLEL_BYTES = 40 << 20;
+
+  private static final int PAGE_OBJECTS = 1000;
 
   /** Small objects have a fixed size, because a read must know the size in advance. */
   private static final int SMALL_BYTES = 256;
 
   private final ObjectStore store;
   private final String location;
-  private final int pageObjects;
   private final Workers workers;
 
-  Bucket(ObjectStore store, String location, int pageObjects, Duration timeout) {
+  Bucket(ObjectStore store, String location, Duration timeout) {
     this.store = store;
     this.location = location;
-    this.pageObjects = pageObjects;
     this.workers = new Workers("herald-backup", 2 * PARALLEL, timeout);
   }
 
@@ -145,20 +149,30 @@ final class Bucket implements AutoCloseable {
   /** Lists the objects under a prefix that ends with a slash. */
   List<Listed> list(String prefix) throws IOException {
     List<Listed> all = new ArrayList<>();
+    list(prefix, all::addAll);
+    return all;
+  }
+
+  interface Pages {
+    void accept(List<Listed> page) throws IOException;
+  }
+
+  /** Like {@link #list(String)}, for more objects than fit in memory. */
+  void list(String prefix, Pages pages) throws IOException {
     Optional<String> next = Optional.empty();
     do {
       Optional<String> token = next;
       ObjectStore.Page page =
-          Workers.await(submit("list", prefix, () -> store.list(prefix, token, pageObjects)));
-      all.addAll(page.objects());
+          Workers.await(submit("list", prefix, () -> store.list(prefix, token, PAGE_OBJECTS)));
+      pages.accept(page.objects());
       next = page.next();
     } while (next.isPresent());
-    return all;
   }
 
   void deleteAll(Collection<String> keys) throws IOException {
     inOrder(
         keys,
+        key -> 0,
         key ->
             submit(
                 "delete",
@@ -179,16 +193,26 @@ final class Bucket implements AutoCloseable {
   }
 
   /** Sends a request for each item, several at a time, and handles the results in order. */
-  static <T, R> void inOrder(Collection<T> items, Request<T, R> request, Response<T, R> response)
+  static <T, R> void inOrder(
+      Collection<T> items, ToLongFunction<T> size, Request<T, R> request, Response<T, R> response)
       throws IOException {
     Queue<T> unsent = new ArrayDeque<>(items);
     Queue<CompletableFuture<R>> running = new ArrayDeque<>();
+    long bytes = 0;
     for (T item : items) {
-      while (running.size() < PARALLEL && !unsent.isEmpty()) {
+      while (!unsent.isEmpty()
+          && hasRoom(running.size(), bytes + size.applyAsLong(unsent.element()))) {
+        bytes += size.applyAsLong(unsent.element());
         running.add(request.start(unsent.remove()));
       }
       response.accept(item, Workers.await(running.remove()));
+      bytes -= size.applyAsLong(item);
     }
+  }
+
+  /** Whether another request may start, with which the running ones would have this size. */
+  static boolean hasRoom(int running, long bytes) {
+    return running == 0 || (running < PARALLEL && bytes <= PARALLEL_BYTES);
   }
 
   @Override

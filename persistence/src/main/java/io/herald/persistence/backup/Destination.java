@@ -3,6 +3,7 @@ package io.herald.persistence.backup;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ObjectStore;
 import io.herald.persistence.archive.OfflineArchive;
+import io.herald.persistence.archive.Workers;
 import io.herald.persistence.backup.BackupException.Kind;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -15,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * The points of one site in a directory or an S3 bucket. Thread-safe and blocking; every
@@ -33,13 +35,12 @@ public final class Destination implements AutoCloseable {
 
   static final String HEAD = "state/head";
   private static final String SUPERSEDED = "state/superseded";
-  private static final int S3_PAGE_OBJECTS = 1000;
 
   private final Bucket bucket;
 
   /** Uses any object store. {@code location} is for messages. */
   public Destination(ObjectStore store, String location, Duration timeout) {
-    this(new Bucket(store, location, S3_PAGE_OBJECTS, timeout));
+    this(new Bucket(store, location, timeout));
   }
 
   private Destination(Bucket bucket) {
@@ -48,11 +49,8 @@ public final class Destination implements AutoCloseable {
 
   /** Opens a destination without contacting it. */
   public static Destination open(ArchiveSettings where) {
-    // Each page of a directory lists that directory again.
-    int pageObjects = where.directory().isPresent() ? Integer.MAX_VALUE : S3_PAGE_OBJECTS;
     return new Destination(
-        new Bucket(
-            OfflineArchive.open(where), where.location(), pageObjects, OfflineArchive.timeout()));
+        new Bucket(OfflineArchive.open(where), where.location(), OfflineArchive.timeout()));
   }
 
   Bucket bucket() {
@@ -79,9 +77,23 @@ public final class Destination implements AutoCloseable {
     bucket.putSmall(HEAD, head::write);
   }
 
-  /** The site ID that the destination belongs to; empty if it has never been used. */
-  public Optional<String> site() throws IOException {
-    return head().map(Head::site);
+  /** The site ID that the destination belongs to. Fails if it has no point. */
+  String site() throws IOException {
+    try {
+      return head().filter(used -> used.last() > 0).orElseThrow(this::noPoint).site();
+    } catch (BackupException withoutHead) { // the indexes have it too
+      PointKey whole =
+          list(PointKey.PREFIX).stream()
+              .filter(PointKey::startsChain)
+              .findFirst()
+              .orElseThrow(() -> withoutHead);
+      return new Index().apply(Workers.await(index(whole)), true);
+    }
+  }
+
+  /** Reads and verifies a point's own index. */
+  CompletableFuture<byte[]> index(PointKey point) {
+    return bucket.getVerified(point.key(), (int) point.indexBytes(), point.indexChecksum());
   }
 
   /** The points that have not expired, oldest first. */
@@ -117,10 +129,10 @@ public final class Destination implements AutoCloseable {
   }
 
   /**
-   * Whether there is a later point. This is cheaper than {@link #newest}, but can lag behind it.
+   * Whether the newest point may have another number. Cheaper than {@link #newest}, but can lag.
    */
-  public boolean hasPointAfter(long number) throws IOException {
-    return head().map(Head::last).orElse(0L) > number;
+  public boolean hasMovedOn(long number) throws IOException {
+    return head().map(Head::last).orElse(0L) != number;
   }
 
   BackupException missingIndex(long number) {

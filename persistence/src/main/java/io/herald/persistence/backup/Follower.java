@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -33,8 +34,12 @@ public final class Follower {
   public static final Duration KEEP_DEFAULT = Duration.ofDays(7);
 
   private static final Duration PERIOD_MAX = Duration.ofHours(1);
-  private static final Duration TAKEOVER_MAX = Duration.ofMinutes(1);
+  private static final Duration LEASE_PERIOD_MAX = Duration.ofSeconds(5);
+  private static final Duration RENEWAL_MARGIN = Duration.ofSeconds(2);
   private static final Duration TAKEOVER_POLL = Duration.ofMillis(500);
+
+  /** Bounds the memory of one run of expiry. The next run deletes the rest. */
+  private static final int DELETIONS_MAX = 200_000;
 
   /** Rewrites may exceed the size of the previous point by this much, so that they catch up. */
   private static final long REWRITE_BYTES = 16 << 20;
@@ -45,6 +50,8 @@ public final class Follower {
   private final long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
   private final Set<String> unreadable = new HashSet<>(); // logs that the node has lost part of
   private Head head; // null until this process has claimed the destination; guarded by this
+  private Optional<Head> loadedAt = Optional.empty(); // the head before the index was read
+  private long renewedNanos; // guarded by this
   private Index index;
   private volatile PointKey newest; // null if there is none
   private PointKey chainStart;
@@ -97,6 +104,10 @@ public final class Follower {
     unreadable.retainAll(index.logs().keySet());
     long due = NodeClock.millis() - periodMillis();
     List<Position> rewinds = Rewrites.choose(index, due, REWRITE_BYTES + lastBytes, unreadable);
+    Set<String> intact = intact(rewinds);
+    for (Position rewind : rewinds) {
+      index.forgetEmptyDamage(rewind);
+    }
     try (InputStream in = open(source, base, rewinds)) {
       BackupStream stream = inTransit(() -> new BackupStream(in));
       claim(stream.site());
@@ -104,7 +115,7 @@ public final class Follower {
       var uploads =
           new Uploads(
               destination.bucket(), index, content -> DataKey.of(number, id, objects++, content));
-      Point point = inTransit(() -> stream.read(guarded(uploads, rewinds), progress));
+      Point point = inTransit(() -> stream.read(guarded(uploads, intact), progress));
       uploads.finish();
       Stored stored = commit(number, point, uploads.bytes());
       previous = OptionalLong.of(point.id());
@@ -112,10 +123,14 @@ public final class Follower {
     }
   }
 
-  /** Fails the attempt instead of replacing intact pieces with a rewrite that is damaged. */
-  private PointSink guarded(PointSink sink, List<Position> rewinds) {
+  private Set<String> intact(List<Position> rewinds) {
     Set<String> intact = rewinds.stream().map(Position::id).collect(Collectors.toSet());
     intact.removeAll(rewinds.isEmpty() ? Set.of() : index.damage().keySet());
+    return intact;
+  }
+
+  /** Fails the attempt instead of replacing intact pieces with a rewrite that is damaged. */
+  private PointSink guarded(PointSink sink, Set<String> intact) {
     return new PointSink() {
       @Override
       public void piece(Piece piece, ByteBuffer blocks) throws IOException {
@@ -145,7 +160,7 @@ public final class Follower {
   }
 
   private void load() throws IOException {
-    awaitOtherFollower();
+    loadedAt = awaitOtherFollower();
     var reader = new PointReader(destination);
     Optional<PointKey> found = destination.newest();
     if (found.isPresent()) {
@@ -156,27 +171,30 @@ public final class Follower {
     index = reader.index();
   }
 
-  /** A follower that was killed is still named in the head, but a running one keeps changing it. */
-  private void awaitOtherFollower() throws IOException {
-    Optional<Head> seen =
-        destination.head().filter(any -> any.follower() != 0 && any.follower() != id);
-    if (seen.isEmpty()) {
-      return;
-    }
-    long waitNanos =
-        Math.min(
-            TAKEOVER_MAX.toNanos(),
-            Duration.ofMillis(2 * seen.get().intervalMillis()).plusSeconds(1).toNanos());
-    for (long start = NodeClock.monotonicNanos();
-        NodeClock.monotonicNanos() - start < waitNanos; ) {
+  /** Returns the head once it is clear that no other follower is running. */
+  private Optional<Head> awaitOtherFollower() throws IOException {
+    Optional<Head> seen = destination.head();
+    long start = NodeClock.monotonicNanos();
+    while (seen.isPresent()
+        && isOthers(seen.get().lease())
+        && !hasLapsed(seen.get().lease(), start)) {
       NodeRuntime.current().pause(TAKEOVER_POLL.toNanos());
-      Optional<Head> now = destination.head().filter(any -> any.follower() != 0);
-      if (now.isEmpty()) {
-        return;
-      } else if (!now.equals(seen)) {
+      Optional<Head> now = destination.head();
+      if (!now.equals(seen) && now.filter(its -> isOthers(its.lease())).isPresent()) {
         throw otherFollower();
       }
+      seen = now;
     }
+    return seen;
+  }
+
+  private boolean isOthers(Head.Lease lease) {
+    return lease.follower() != 0 && lease.follower() != id;
+  }
+
+  private static boolean hasLapsed(Head.Lease lease, long seenNanos) {
+    Duration wait = Duration.ofMillis(2 * lease.periodMillis()).plus(RENEWAL_MARGIN);
+    return NodeClock.monotonicNanos() - seenNanos >= wait.toNanos();
   }
 
   private BackupException otherFollower() {
@@ -204,7 +222,10 @@ public final class Follower {
 
   private synchronized void claim(String site) throws IOException {
     Optional<Head> old = head == null ? destination.head() : Optional.of(head);
-    if (old.isPresent() && newest != null && !old.get().site().equals(site)) {
+    if (head == null && !old.equals(loadedAt)) { // this one may have waited long for its node
+      index = null;
+      throw new IOException(destination.location() + " has been written to since it was read");
+    } else if (old.isPresent() && newest != null && !old.get().site().equals(site)) {
       throw new BackupException(
           Kind.OTHER_SITE,
           ("%s has the backup of site %s, but this node belongs to site %s. If it has been wiped or"
@@ -217,14 +238,14 @@ public final class Follower {
       var claimed =
           new Head(
               site,
-              id,
-              interval.toMillis(),
+              new Head.Lease(id, Math.min(interval.toMillis(), LEASE_PERIOD_MAX.toMillis()), 0),
               keepMillis,
               old.map(Head::first).orElse(1L),
               newest == null ? 0 : newest.number(),
               old.map(Head::expiredMillis).orElse(0L));
       destination.write(claimed);
       head = claimed;
+      renewedNanos = NodeClock.monotonicNanos();
     }
   }
 
@@ -233,6 +254,7 @@ public final class Follower {
     if (destination
             .head()
             .orElseThrow(() -> destination.bucket().missing(Destination.HEAD))
+            .lease()
             .follower()
         != id) {
       throw otherFollower();
@@ -241,8 +263,21 @@ public final class Follower {
 
   private synchronized void update(UnaryOperator<Head> change) throws IOException {
     checkClaim();
-    destination.write(change.apply(head));
-    head = change.apply(head);
+    Head changed = change.apply(head.with(head.lease().renewed()));
+    destination.write(changed);
+    head = changed;
+    renewedNanos = NodeClock.monotonicNanos();
+  }
+
+  /**
+   * Shows other followers that this one is running, unless a point has just done so. Call it twice
+   * a second, from any thread.
+   */
+  public synchronized void renew() throws IOException {
+    long silentMillis = Duration.ofNanos(NodeClock.monotonicNanos() - renewedNanos).toMillis();
+    if (head != null && silentMillis > head.lease().periodMillis() * 3 / 2) {
+      update(same -> same);
+    }
   }
 
   private Stored commit(long number, Point point, long addedBytes) throws IOException {
@@ -331,18 +366,22 @@ public final class Follower {
     }
     Set<DataKey> used = PointReader.objectsOf(destination, oldest.get(0));
     Bucket bucket = destination.bucket();
-    bucket.deleteAll(
-        bucket.list(DataKey.PREFIX).stream()
-            .flatMap(object -> DataKey.parse(object.key()).stream())
-            .filter(object -> object.number() < first && !used.contains(object))
-            .map(DataKey::key)
-            .toList());
+    List<String> unused = new ArrayList<>();
+    bucket.list(
+        DataKey.PREFIX,
+        page ->
+            page.stream()
+                .flatMap(object -> DataKey.parse(object.key()).stream())
+                .filter(object -> object.number() < first && !used.contains(object))
+                .limit(Math.max(0, DELETIONS_MAX - unused.size()))
+                .forEach(object -> unused.add(object.key())));
+    bucket.deleteAll(unused);
   }
 
   /** Lets the next follower start without waiting. */
   public synchronized void release() throws IOException {
     if (head != null) {
-      update(current -> current.withFollower(0));
+      update(current -> current.with(Head.Lease.NONE));
       head = null;
     }
   }

@@ -9,46 +9,52 @@ import java.io.IOException;
  * newest index could not be noticed. Times are in milliseconds.
  *
  * @param site the site ID that the destination belongs to
- * @param follower the random ID of the process that may write; 0 after it has ended
- * @param intervalMillis how often that process stores a point; 0 if it stores only one
  * @param first the number of the oldest point that has not expired; it starts a chain
  * @param last the number of a point that has been stored, usually the newest; 0 if there is none
  * @param expiredMillis when {@code first} was last reconsidered, since the epoch
  */
-record Head(
-    String site,
-    long follower,
-    long intervalMillis,
-    long keepMillis,
-    long first,
-    long last,
-    long expiredMillis) {
+record Head(String site, Lease lease, long keepMillis, long first, long last, long expiredMillis) {
+  /**
+   * Names the process that may write. It needs no clock: another process takes over if it sees no
+   * renewal for twice the period.
+   *
+   * @param follower its random ID; 0 after it has ended
+   */
+  record Lease(long follower, long periodMillis, long renewals) {
+    static final Lease NONE = new Lease(0, 0, 0);
 
-  Head withFollower(long id) {
-    return new Head(site, id, intervalMillis, keepMillis, first, last, expiredMillis);
+    Lease renewed() {
+      return new Lease(follower, periodMillis, renewals + 1);
+    }
+  }
+
+  Head with(Lease changed) {
+    return new Head(site, changed, keepMillis, first, last, expiredMillis);
   }
 
   Head withLast(long number) {
-    return new Head(site, follower, intervalMillis, keepMillis, first, number, expiredMillis);
+    return new Head(site, lease, keepMillis, first, number, expiredMillis);
   }
 
   Head withFirst(long number, long nowMillis) {
-    return new Head(site, follower, intervalMillis, keepMillis, number, last, nowMillis);
+    return new Head(site, lease, keepMillis, number, last, nowMillis);
   }
 
   void write(DataOutputStream out) throws IOException {
     out.writeUTF(site);
-    for (long each :
-        new long[] {follower, intervalMillis, keepMillis, first, last, expiredMillis}) {
-      out.writeLong(each);
-    }
+    out.writeLong(lease.follower());
+    out.writeLong(lease.periodMillis());
+    out.writeLong(lease.renewals());
+    out.writeLong(keepMillis);
+    out.writeLong(first);
+    out.writeLong(last);
+    out.writeLong(expiredMillis);
   }
 
   static Head read(DataInputStream in) throws IOException {
     return new Head(
         in.readUTF(),
-        in.readLong(),
-        in.readLong(),
+        new Lease(in.readLong(), in.readLong(), in.readLong()),
         in.readLong(),
         in.readLong(),
         in.readLong(),

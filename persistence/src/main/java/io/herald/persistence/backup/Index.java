@@ -117,6 +117,21 @@ final class Index {
     logs.put(piece.id(), kept);
   }
 
+  /**
+   * Removes a report of damage without records that follows a position, because the node is about
+   * to be asked again. If the log has been repaired and has no new events, it sends nothing.
+   */
+  void forgetEmptyDamage(Position at) throws IOException {
+    List<Entry> log = logs.get(at.id());
+    Entry last = log.get(log.size() - 1);
+    if (last.object().isEmpty()
+        && last.piece().isDamaged()
+        && last.piece().after() == at.highest()) {
+      var intact = new Piece(at, at.highest(), 0, false, false, "");
+      add(new Entry(intact, Optional.empty(), 0, 0, 0, false, last.storedMillis()));
+    }
+  }
+
   void delete(String id) {
     List<Entry> old = logs.remove(id);
     if (old != null) {

@@ -5,6 +5,7 @@ import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PinnedLog;
 import io.herald.persistence.journal.RecordFollower;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import java.io.IOException;
@@ -135,7 +136,7 @@ public final class LocalBackupPart implements BackupPart {
   private ManifestState currentState(String manifest) {
     try {
       return StoredState.manifest(ManifestState.EMPTY, new RecordFollower(store, manifest).read());
-    } catch (IOException unreadable) {
+    } catch (IOException | RuntimeException unreadable) {
       return ManifestState.EMPTY;
     }
   }
@@ -205,9 +206,12 @@ public final class LocalBackupPart implements BackupPart {
   private boolean pinPartition(String id, long baseline) throws IOException {
     Position at = position(id);
     PinnedLog manifest = files.pin(id, at.highest(), at.fingerprint());
-    ManifestState state = StoredState.manifest(ManifestState.EMPTY, manifest.state());
+    Optional<ManifestState> state = intactState(manifest);
     boolean hasLostMessages = hasRemovals(manifest, baseline);
-    boolean hasAll = pinSegments(id, ListedSegment.all(id, state));
+    boolean hasAll =
+        state.isPresent()
+            ? pinSegments(id, ListedSegment.all(id, state.get()))
+            : pinAllSegments(id);
     if (files.highest(id) != manifest.highest()) { // a segment may just have been purged
       try (PinnedLog later = files.pin(id, 0, 0)) {
         hasLostMessages |= !hasAll || hasRemovals(later, manifest.highest());
@@ -217,13 +221,36 @@ public final class LocalBackupPart implements BackupPart {
     if (manifest.isAbsent()) {
       baselines.remove(id);
     }
-    if (manifest.after() > 0 && manifest.after() == manifest.highest()) {
+    if (state.isPresent() && manifest.after() > 0 && manifest.after() == manifest.highest()) {
       manifest.close();
       outbox.remove(id);
     } else {
       add(id, manifest);
     }
     return hasLostMessages;
+  }
+
+  private static Optional<ManifestState> intactState(PinnedLog manifest) throws IOException {
+    List<RecordFollower.Stored> records = manifest.state();
+    try {
+      ManifestState state = StoredState.manifest(ManifestState.EMPTY, records);
+      return Optional.of(state).filter(any -> manifest.damage().isEmpty());
+    } catch (RuntimeException inconsistent) {
+      manifest.markDamaged("its events cannot be replayed: " + inconsistent);
+      return Optional.empty();
+    }
+  }
+
+  /** A damaged manifest may omit segments, so pin all that are on the disk, and drop none. */
+  private boolean pinAllSegments(String manifest) throws IOException {
+    String prefix = LogKind.segmentsOf(manifest);
+    for (String id : store.ids()) {
+      var segment = new ListedSegment(id, 0, 0, 0, ArchivedCopy.NONE, false);
+      if (id.startsWith(prefix) && !position(id).isSealed() && !isKnown(segment)) {
+        var unused = outbox.addPinned(segment);
+      }
+    }
+    return true;
   }
 
   private static boolean hasRemovals(PinnedLog manifest, long after) throws IOException {

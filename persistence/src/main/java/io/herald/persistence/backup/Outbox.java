@@ -109,7 +109,9 @@ final class Outbox {
   }
 
   private PinnedLog pin(String id) throws IOException {
-    return files.pin(id, position(id).highest(), position(id).fingerprint());
+    // A power failure can reopen a sealed segment. A restore has compressed it, and cannot append.
+    Position at = position(id).isSealed() ? Position.start(id) : position(id);
+    return files.pin(id, at.highest(), at.fingerprint());
   }
 
   /** See {@link BackupPart#page}. */

@@ -87,6 +87,7 @@ public final class PointCheck implements PointSink {
     long[] left = {objects.stream().mapToLong(DataKey::bytes).sum()};
     Bucket.inOrder(
         objects,
+        DataKey::bytes,
         object -> problem(destination.bucket(), object),
         (object, problem) -> {
           problems.putAll(problem.isEmpty() ? Map.of() : Map.of(object, problem));

@@ -68,7 +68,8 @@ final class PointReader {
   void apply(List<PointKey> chain, Runnable applied) throws IOException {
     Bucket.inOrder(
         chain,
-        each -> bucket.getVerified(each.key(), (int) each.indexBytes(), each.indexChecksum()),
+        PointKey::indexBytes,
+        destination::index,
         (each, encoded) -> {
           key = null;
           site = index.apply(encoded, each.startsChain());
@@ -113,6 +114,7 @@ final class PointReader {
     Set<DataKey> verified = new HashSet<>();
     Bucket.inOrder(
         ranges,
+        range -> range.to() - range.from(),
         this::fetch,
         (range, content) -> {
           for (Entry entry : range.entries()) {

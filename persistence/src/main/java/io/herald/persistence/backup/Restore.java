@@ -33,6 +33,7 @@ import java.util.TreeMap;
  */
 public final class Restore implements AutoCloseable {
   private final RestoredStore store;
+  private final String site;
   private final Set<String> topics;
   private final Map<String, Piece> applied = new HashMap<>(); // the last piece of each log
   private final Map<String, String> damage = new TreeMap<>();
@@ -42,8 +43,10 @@ public final class Restore implements AutoCloseable {
   private RestoredArchive archive; // null if evicted segments stay in the directory
   private Point point; // null unless the directory is exactly at a point
 
-  private Restore(RestoredStore store, Set<String> topics) {
-    this.store = store;
+  private Restore(Path directory, String site, boolean updates, Set<String> topics)
+      throws IOException {
+    this.store = RestoredStore.open(directory, Point.namePrefix(site), updates);
+    this.site = site;
     this.topics = topics;
   }
 
@@ -82,13 +85,14 @@ public final class Restore implements AutoCloseable {
       RestoredArchive archive,
       Progress progress)
       throws IOException {
-    try (var restore = new Restore(RestoredStore.open(directory, Optional.empty()), topics)) {
+    var stream = new BackupStream(backup);
+    try (var restore = new Restore(directory, stream.site(), false, topics)) {
       restore.archive = archive;
       try {
         for (String id : restore.store.ids()) {
           restore.store.delete(id);
         }
-        restore.point = new BackupStream(backup).read(restore.sink, progress);
+        restore.point = stream.read(restore.sink, progress);
         return restore.complete();
       } catch (IOException | RuntimeException failure) {
         restore.store.erase();
@@ -107,9 +111,8 @@ public final class Restore implements AutoCloseable {
   public static Restore open(
       Destination destination, Path directory, Set<String> topics, boolean updates)
       throws IOException {
-    Optional<String> updatable =
-        updates ? destination.site().map(Point::namePrefix) : Optional.empty();
-    var restore = new Restore(RestoredStore.open(directory, updatable), topics);
+    String site = destination.site();
+    var restore = new Restore(directory, site, updates, topics);
     restore.reader = new PointReader(destination);
     restore.standbyName = updates ? destination.location() : null;
     return restore;
@@ -132,6 +135,12 @@ public final class Restore implements AutoCloseable {
   /** Brings the directory to a point. After a failure, it can be called again. */
   public void moveTo(PointKey target, Progress progress) throws IOException {
     reader.moveTo(target);
+    if (!reader.point().site().equals(site)) {
+      throw new BackupException(
+          BackupException.Kind.OTHER_SITE,
+          "the backup now has site %s instead of %s; restore that into a new directory"
+              .formatted(reader.point().site(), site));
+    }
     point = null;
     Map<String, List<Entry>> logs = reader.index().logs();
     for (String id : store.ids()) {
@@ -207,7 +216,7 @@ public final class Restore implements AutoCloseable {
         store.markEndMissing(id);
       }
     }
-    store.complete(point.name() + (archive == null ? "" : archive.fingerprint()));
+    store.complete(point.name() + (archive == null ? "" : archive.fingerprint()), damage.keySet());
     return check.result(point);
   }
 

@@ -88,7 +88,7 @@ final class Uploads implements PointSink {
 
   private void start(ByteBuffer content, boolean isPack, Map<String, Optional<Placed>> changes)
       throws IOException {
-    while (running.size() >= Bucket.PARALLEL) {
+    while (!Bucket.hasRoom(running.size(), runningBytes() + content.remaining())) {
       awaitOldest();
     }
     Optional<DataKey> object = Optional.of(content).filter(ByteBuffer::hasRemaining).map(keys);
@@ -98,6 +98,10 @@ final class Uploads implements PointSink {
             : CompletableFuture.completedFuture(content);
     running.add(new Upload(stored, object, isPack, changes));
     bytes += content.remaining();
+  }
+
+  private long runningBytes() {
+    return running.stream().flatMap(each -> each.object().stream()).mapToLong(DataKey::bytes).sum();
   }
 
   private void awaitOldest() throws IOException {

@@ -80,7 +80,12 @@ public final class PinnedLog implements LogSource {
     return Math.max(0, view.end() - startPosition);
   }
 
-  /** The newest snapshot, if there is one, and the events after it. */
+  /** Records damage that only the caller can see, unless a read has found some. */
+  public void markDamaged(String description) {
+    damage = damage.isEmpty() ? description : damage;
+  }
+
+  /** The newest snapshot, if there is one, and the events after it; check {@link #damage} next. */
   public List<RecordFollower.Stored> state() throws IOException {
     List<RecordFollower.Stored> all = new ArrayList<>();
     BiConsumer<LogRecord.Header, ByteBuffer> sink =
@@ -104,9 +109,6 @@ public final class PinnedLog implements LogSource {
       hasSnapshot = covered > 0;
       // Keep the last event even if the snapshot covers it, because it identifies the log.
       deletedTo = Math.max(view.deletedTo(), Math.min(covered, highest() - 1));
-      if (covered < view.deletedTo()) {
-        damage = "its snapshot is damaged or missing";
-      }
     }
     scan = scan == null ? new Scan(Math.max(after, deletedTo), startPosition) : scan;
     return scan.read(target::addEvent);
@@ -114,6 +116,15 @@ public final class PinnedLog implements LogSource {
 
   /** Passes on the newest intact snapshot, and returns its sequence number; 0 if there is none. */
   private long readSnapshot(BiConsumer<LogRecord.Header, ByteBuffer> sink) throws IOException {
+    long covered = readIntactSnapshot(sink);
+    if (covered < view.deletedTo()) {
+      damage = "its snapshot is damaged or missing";
+    }
+    return covered;
+  }
+
+  private long readIntactSnapshot(BiConsumer<LogRecord.Header, ByteBuffer> sink)
+      throws IOException {
     for (SnapshotFiles.SnapshotName name : snapshots) {
       try (Storage.File file = open(name.path())) {
         Optional<RecordScanner> intact = SnapshotFiles.intact(file, log.persistenceId(), name);

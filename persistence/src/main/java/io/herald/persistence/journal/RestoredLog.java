@@ -77,6 +77,8 @@ final class RestoredLog {
       for (var found = scanner.next(); found != RecordScanner.Found.END; found = scanner.next()) {
         if (found == RecordScanner.Found.DAMAGE || !scanner.isBodyIntact()) {
           return false;
+        } else if (!isDurable && scanner.header().sequenceNr() != highest + 1) {
+          return false; // the backup was damaged, and may have been repaired since
         }
         added(scanner.position(), scanner.header());
       }

@@ -3,13 +3,15 @@ package io.herald.persistence.journal;
 import io.herald.common.file.FileStatus;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -35,19 +37,20 @@ public final class RestoredStore implements AutoCloseable {
   }
 
   /**
-   * Opens a directory that is new, empty, or left by an interrupted restore.
+   * Opens a directory that is new, empty, or left by an interrupted restore of the same site.
    *
-   * @param updatable also accepts a complete restore that no node has used, if the ID of its point
-   *     starts with this text
+   * @param site how the IDs of the site's points start
+   * @param updates whether to accept a complete restore of that site that no node has used
    * @throws IOException with a message for the operator if the directory has other contents
    * @throws DataDirectoryException if another process is using it
    */
-  public static RestoredStore open(Path directory, Optional<String> updatable) throws IOException {
-    checkUnused(directory, updatable); // before creating a lock file in it
+  public static RestoredStore open(Path directory, String site, boolean updates)
+      throws IOException {
+    checkUnused(directory, site, updates); // before creating a lock file in it
     var store = new RestoredStore(DataDirectory.openToRestore(directory));
     try {
-      checkUnused(directory, updatable); // another restore may have completed meanwhile
-      store.begin();
+      checkUnused(directory, site, updates); // another restore may have completed meanwhile
+      store.begin(site);
       return store;
     } catch (IOException | RuntimeException failure) {
       store.close();
@@ -55,17 +58,21 @@ public final class RestoredStore implements AutoCloseable {
     }
   }
 
-  private static void checkUnused(Path directory, Optional<String> updatable) throws IOException {
+  private static void checkUnused(Path directory, String site, boolean updates) throws IOException {
     Set<String> names =
         FileStatus.listIfExists(directory).stream()
             .map(file -> file.getFileName().toString())
             .collect(Collectors.toSet());
+    Path mark = directory.resolve(DataDirectory.RESTORING);
+    if (names.contains(DataDirectory.RESTORING) && !site.startsWith(siteIn(mark))) {
+      throw new IOException(
+          directory
+              + " has a restore of another site: check the backup's location, or use a new directory");
+    }
     boolean isUpdatable =
-        updatable.isPresent()
+        updates
             && !names.contains("raft")
-            && RestoreMark.point(directory)
-                .filter(id -> id.startsWith(updatable.get()))
-                .isPresent();
+            && RestoreMark.point(directory).filter(id -> id.startsWith(site)).isPresent();
     if (!isUpdatable
         && !names.contains(DataDirectory.RESTORING)
         && !Set.of(LOST_FOUND, DataDirectory.FORMAT_FILE, DataDirectory.LOCK).containsAll(names)) {
@@ -74,8 +81,17 @@ public final class RestoredStore implements AutoCloseable {
     }
   }
 
-  private void begin() throws IOException {
-    Files.write(mark(), new byte[0]);
+  private static String siteIn(Path mark) throws IOException {
+    try {
+      return Files.readString(mark, StandardCharsets.ISO_8859_1).replace("\0", "");
+    } catch (NoSuchFileException justCompleted) {
+      return "";
+    }
+  }
+
+  private void begin(String site) throws IOException {
+    Files.writeString(mark(), site, StandardOpenOption.CREATE); // never empties an existing one
+    PrivateDirectory.sync(mark());
     DISK.syncDirectory(data.path());
     Set<String> clean = CleanMark.read(data.cleanMark()).clean();
     Files.deleteIfExists(data.cleanMark());
@@ -222,12 +238,19 @@ public final class RestoredStore implements AutoCloseable {
     DISK.syncDirectory(data.snapshots());
   }
 
-  /** Makes the directory usable by a node. {@code point} is for the {@link RestoreMark}. */
-  public void complete(String point) throws IOException {
+  /**
+   * Makes the directory usable by a node.
+   *
+   * @param point for the {@link RestoreMark}; it must start with the site
+   * @param damaged the logs that lack records, which the next restore must not trust
+   */
+  public void complete(String point, Set<String> damaged) throws IOException {
     sync();
     Map<String, Long> highest = new HashMap<>();
     logs.forEach((id, log) -> highest.put(id, log.highest()));
-    new CleanMark(logs.keySet(), highest).write(DISK, data.cleanMark());
+    Set<String> clean = new TreeSet<>(logs.keySet());
+    clean.removeAll(damaged);
+    new CleanMark(clean, highest).write(DISK, data.cleanMark());
     RestoreMark.write(data.path(), point);
     Files.delete(mark());
     DISK.syncDirectory(data.path());

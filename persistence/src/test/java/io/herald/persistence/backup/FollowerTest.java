@@ -189,7 +189,7 @@ class FollowerTest {
       }
       Optional<Head> head = destination.head();
       if (head.isPresent()) {
-        destination.write(head.get().withFollower(0)); // saves the next one the wait
+        destination.write(head.get().with(Head.Lease.NONE)); // saves the next one the wait
       }
       for (PointKey point : destination.points()) {
         expected.putIfAbsent(point.id(), last); // it was stored just before the kill
@@ -351,6 +351,93 @@ class FollowerTest {
     assertThatThrownBy(() -> take(follower)).hasMessageContaining("keeps the stored copy");
 
     assertThat(restored(take(follower).key())).isEqualTo(intact);
+  }
+
+  @Test
+  void aDamagedManifestIsReportedAndCostsNoSegment() throws Exception {
+    Partition partition = store.partition("t");
+    Follower follower = follower(LONG);
+    for (int segment = 0; segment < 2; segment++) {
+      partition.publish(new byte[200]);
+      partition.roll();
+    }
+    partition.publish(new byte[200]);
+    var unused = take(follower);
+    partition.publish(new byte[200]);
+    Map<String, String> intact = store.contents();
+    store.damage(partition.manifest());
+
+    Follower.Stored stored = take(follower);
+
+    assertThat(stored.damage()).containsOnlyKeys(partition.manifest());
+    assertThat(updated(directory.resolve("restored"), stored.key()).damage()).hasSize(1);
+    assertThat(BackedUpStore.contents(directory.resolve("restored"))).isEqualTo(intact);
+  }
+
+  private PointCheck.Result updated(Path standby, PointKey point) throws IOException {
+    try (Restore restore = Restore.open(destination, standby, Set.of(), true)) {
+      restore.moveTo(point, Progress.NONE);
+      return restore.complete();
+    }
+  }
+
+  @Test
+  void aStandbyFetchesALogAgainOnceTheNodeHasRepairedIt() throws Exception {
+    Partition partition = store.partition("t");
+    for (int event = 0; event < 3; event++) {
+      partition.publish(new byte[200]);
+    }
+    Map<String, String> intact = store.contents();
+    Follower follower = follower(Duration.ZERO);
+    Path standby = directory.resolve("standby");
+    store.damage(partition.segment(1));
+    assertThat(updated(standby, take(follower).key()).damage()).hasSize(1);
+
+    store.damage(partition.segment(1)); // flips the bit back
+
+    assertThat(updated(standby, take(follower).key()).damage()).isEmpty();
+    assertThat(BackedUpStore.contents(standby)).isEqualTo(intact);
+  }
+
+  @Test
+  void aSegmentThatAPowerFailureHasReopenedIsRestored() throws Exception {
+    Partition partition = store.partition("t");
+    partition.publish(new byte[300_000]);
+    partition.roll();
+    Follower follower = follower(LONG);
+    var unused = take(follower);
+
+    store.purge(partition.manifest());
+    store.partition("t").publish(new byte[10]);
+
+    assertThat(restored(take(follower).key())).isEqualTo(store.contents());
+  }
+
+  @Test
+  void neitherAWaitingFollowerNorAStandbyMixesTwoSites() throws Exception {
+    store.partition("t");
+    Follower waiting = follower(LONG);
+    Follower.Source down =
+        (previous, positions) -> {
+          throw new IOException("down");
+        };
+    assertThatThrownBy(() -> waiting.takePoint(down, Progress.NONE)).hasMessage("down");
+    Follower running = follower(LONG);
+    PointKey stored = take(running).key();
+    running.release();
+    backups = BackedUpStore.backups(store.source(), "other");
+    assertThatThrownBy(() -> take(waiting)).hasMessageContaining("has been written to");
+    assertThatThrownBy(() -> take(waiting)).hasMessageContaining("belongs to site other");
+
+    Path standby = directory.resolve("standby");
+    try (Restore restore = Restore.open(destination, standby, Set.of(), true)) {
+      restore.moveTo(stored, Progress.NONE);
+      objects.clear();
+      PointKey other = take(follower(LONG)).key();
+      assertThatThrownBy(() -> restore.moveTo(other, Progress.NONE))
+          .hasMessageContaining("now has site other");
+      assertThatThrownBy(() -> updated(standby, other)).hasMessageContaining("of another site");
+    }
   }
 
   @Test

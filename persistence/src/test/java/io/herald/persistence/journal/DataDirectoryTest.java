@@ -4,9 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Durability;
-import io.herald.persistence.backup.Restore;
 import io.herald.testkit.Await;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -221,8 +219,7 @@ final class DataDirectoryTest {
   void aRestoreDoesNotTakeForeignFilesForItsLeftovers() throws Exception {
     Path kept = foreignFile("journal/2026");
     Files.createFile(root.resolve("restoring"));
-    var backup = new ByteArrayInputStream(new byte[0]);
-    assertThatThrownBy(() -> Restore.run(backup, root, Set.of(), (bytes, total) -> {}))
+    assertThatThrownBy(() -> RestoredStore.open(root, "site", false))
         .hasMessageContaining("has no valid format file");
     assertThat(kept).exists();
   }
