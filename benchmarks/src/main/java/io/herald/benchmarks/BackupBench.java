@@ -35,7 +35,7 @@ final class BackupBench {
   private static final Duration ROUND_TRIP = Duration.ofMillis(80);
   private static final int LINES_PER_SECOND = 10_000;
   private static final int BATCH_LINES = 100;
-  private static final int PEAK_CONNECTIONS = 12;
+  private static final int CONNECTIONS = 24;
   private static final int IDLE_TOPICS = 5000;
 
   /** A round measures two intervals of the follower, after one in which it starts to have work. */
@@ -52,7 +52,7 @@ final class BackupBench {
   }
 
   /** Messages per second, and CPU microseconds per message. */
-  private record Round(double rate, double nodeMicros, double followerMicros, double otherMicros) {}
+  private record Round(double rate, double nodeMicros, double followerMicros, double minioMicros) {}
 
   /** {@code scale} multiplies the durations and the number of topics. */
   BackupBench(int rounds, double scale) {
@@ -118,7 +118,10 @@ final class BackupBench {
   private void age(BackupSite site) throws Exception {
     createTopic(site, "logs", 1);
     try (var load = new Load()) {
-      load.publish(site.nodes.get(1), "logs", BATCH_LINES * 1_000_000_000L / LINES_PER_SECOND);
+      long periodNanos = CONNECTIONS * BATCH_LINES * 1_000_000_000L / LINES_PER_SECOND;
+      for (int n = 0; n < CONNECTIONS; n++) {
+        load.publish(site.nodes.get(n % site.nodes.size()), "logs", periodNanos);
+      }
       load.consume(site.nodes.get(2), "logs");
       Stored first = site.awaitPoints(2);
       long start = System.nanoTime();
@@ -183,7 +186,7 @@ final class BackupBench {
     Duration interval = Duration.ofMillis((long) (INTERVAL.toMillis() * scale));
     Round round;
     try (var load = new Load()) {
-      for (int n = 0; n < PEAK_CONNECTIONS; n++) {
+      for (int n = 0; n < CONNECTIONS; n++) {
         load.publish(site.nodes.get(n % site.nodes.size()), topic, 0);
       }
       Await.pass(interval);
@@ -195,7 +198,7 @@ final class BackupBench {
           round.rate(),
           round.nodeMicros(),
           round.followerMicros(),
-          round.otherMicros(),
+          round.minioMicros(),
           follows ? "; the point is %.0f s old".formatted(site.stored().ageSeconds()) : "");
     }
     site.change("/topic/delete?topic=" + topic);
@@ -205,7 +208,7 @@ final class BackupBench {
   private static Round measure(BackupSite site, Load load, Duration time) {
     double nodes = site.nodeCpuSeconds();
     double follower = site.followerCpuSeconds();
-    double all = childCpuSeconds();
+    double minio = minioCpuSeconds();
     long lines = load.lines.get();
     long start = System.nanoTime();
     Await.pass(time);
@@ -216,12 +219,13 @@ final class BackupBench {
         count * 1e9 / (System.nanoTime() - start),
         nodes * 1e6 / count,
         follower * 1e6 / count,
-        (childCpuSeconds() - all - nodes - follower) * 1e6 / count);
+        (minioCpuSeconds() - minio) * 1e6 / count);
   }
 
-  private static double childCpuSeconds() {
+  private static double minioCpuSeconds() {
     return ProcessHandle.current()
         .children()
+        .filter(child -> child.info().command().orElse("").endsWith("/minio"))
         .mapToDouble(
             child -> child.info().totalCpuDuration().orElse(Duration.ZERO).toMillis() / 1e3)
         .sum();
