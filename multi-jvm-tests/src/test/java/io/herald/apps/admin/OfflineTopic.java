@@ -32,8 +32,11 @@ public final class OfflineTopic {
   /** The text of all stored batches, whether their messages are finished or not. */
   public final List<String> batches = new ArrayList<>();
 
-  /** What a node would report as lost, and the cursors that are ahead of their messages. */
-  public final List<String> losses = new ArrayList<>();
+  /** The segments that lack messages, and the cursors that are ahead of their messages. */
+  public final List<String> incomplete = new ArrayList<>();
+
+  /** The cursors that need removed messages, which a node would report as lost. */
+  public final List<String> outdated = new ArrayList<>();
 
   private final ExtractedTopic topic;
 
@@ -57,7 +60,7 @@ public final class OfflineTopic {
     for (Segment segment : manifest.segments()) {
       OffsetRanges found = read(id, segment);
       if (!segment.isOpen() && found.offsetCount() < segment.readableCount()) {
-        losses.add("segment %d of %s has only %s".formatted(segment.number(), id, found));
+        incomplete.add("segment %d of %s has only %s".formatted(segment.number(), id, found));
       }
       present = present.union(found);
       tail = segment.isOpen() ? segment.baseOffset() : segment.endOffset();
@@ -68,9 +71,10 @@ public final class OfflineTopic {
       long from = Math.min(tail, Math.max(cursor.ackFloor(), manifest.droppedTo()));
       OffsetRanges removed = cursor.acked().union(present).gapsWithin(from, tail);
       if (has(channel.value()) && !removed.isEmpty()) {
-        losses.add("%s of %s needs the removed offsets %s".formatted(channel, id, removed));
-      } else if (has(channel.value()) && cursor.readTo() > tail) {
-        losses.add("%s of %s has read past its end at %d".formatted(channel, id, tail));
+        outdated.add("%s of %s needs the removed offsets %s".formatted(channel, id, removed));
+      }
+      if (has(channel.value()) && cursor.readTo() > tail) {
+        incomplete.add("%s of %s has read past its end at %d".formatted(channel, id, tail));
       }
     }
   }

@@ -53,8 +53,12 @@ final class RestoredPoint {
   private Optional<OfflineTopic> read(String name, boolean isDamaged) throws IOException {
     Optional<OfflineTopic> found = OfflineTopic.find(directory, name);
     if (found.isPresent()) {
-      List<String> losses = found.get().losses;
-      rule.check(losses.isEmpty() || isDamaged, "is inconsistent: %s", losses);
+      List<String> problems = new ArrayList<>(found.get().incomplete);
+      // A power cut can undo FINs whose messages have been removed. The node has that state too.
+      if (run.topics.stream().noneMatch(topic -> topic.mayLoseStoredFins)) {
+        problems.addAll(found.get().outdated);
+      }
+      rule.check(problems.isEmpty() || isDamaged, "is inconsistent: %s", problems);
       numbers(found.get().batches).forEach(n -> rule.checkStored(run.contents.get(n).message()));
     }
     return found;
