@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Runs a {@code herald} command to completion. */
+/** Runs a {@code herald} command in a separate process. */
 public final class HeraldTool {
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
@@ -16,10 +16,11 @@ public final class HeraldTool {
   /** The exit code and the combined standard output and error. */
   public record Result(int exitCode, String output) {}
 
-  /** Runs a command that must succeed. */
-  public static void run(String... arguments) throws Exception {
+  /** Runs a command that must succeed, and returns its output. */
+  public static String run(String... arguments) throws Exception {
     Result result = result(arguments);
     assertThat(result.exitCode()).as(result.output()).isZero();
+    return result.output();
   }
 
   /** Runs a command. */
@@ -35,14 +36,19 @@ public final class HeraldTool {
   /** Runs a command with additional JVM options, behind a prefix such as {@code nsenter}. */
   public static Result result(List<String> wrapper, List<String> options, String... arguments)
       throws Exception {
+    ChildProcess tool = start(wrapper, options, List.of(arguments));
+    return new Result(tool.awaitEnd(LIMIT), tool.output());
+  }
+
+  static ChildProcess start(List<String> wrapper, List<String> options, List<String> arguments)
+      throws Exception {
     List<String> command = new ArrayList<>(wrapper);
     command.addAll(JavaCommand.forHerald());
     command.addAll(options);
     command.add("-XX:+UseSerialGC");
     command.addAll(ClassArchive.options());
     command.add("io.herald.apps.Main");
-    command.addAll(List.of(arguments));
-    ChildProcess tool = ChildProcess.start(command, WorkDirectory.newLog("tool"));
-    return new Result(tool.awaitEnd(LIMIT), tool.output());
+    command.addAll(arguments);
+    return ChildProcess.start(command, WorkDirectory.newLog("tool"));
   }
 }

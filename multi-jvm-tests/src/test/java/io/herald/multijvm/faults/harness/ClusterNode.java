@@ -84,6 +84,13 @@ public final class ClusterNode implements AutoCloseable {
     return nodes.stream().map(ClusterNode::clusterAddress).toList();
   }
 
+  /** The flag that directs a command to the first of these nodes that is reachable. */
+  public static String serverFlag(List<ClusterNode> nodes) {
+    return nodes.stream()
+        .map(node -> NodeAddresses.text(node.addresses.http()))
+        .collect(Collectors.joining(",", "--server=", ""));
+  }
+
   public ClusterProbe admin() {
     return new ClusterProbe(http(), lookup());
   }

@@ -73,23 +73,34 @@ public final class TestCluster implements AutoCloseable {
     return start(shape, Optional.of(shared.process()), List.of());
   }
 
+  /** Creates the nodes, so that their data directories can be filled before {@link #recover}. */
+  public static TestCluster stopped(ClusterShape shape) throws Exception {
+    TestCluster cluster = new TestCluster(shape, Optional.empty());
+    cluster.addSeeds(List.of());
+    return cluster;
+  }
+
   private static TestCluster start(
       ClusterShape shape, Optional<CassandraProcess> shared, List<String> herald) throws Exception {
     TestCluster cluster = new TestCluster(shape, shared);
     try {
-      List<NodeAddresses> addresses = new ArrayList<>();
-      for (int i = 0; i < shape.nodeCount(); i++) {
-        addresses.add(cluster.addresses(i));
-      }
-      for (int i = 0; i < shape.nodeCount(); i++) {
-        cluster.add(addresses.get(i), addresses).install(herald);
-      }
+      cluster.addSeeds(herald);
       cluster.applySchema();
       cluster.recover();
       return cluster;
     } catch (Exception | AssertionError failure) {
       cluster.close();
       throw failure;
+    }
+  }
+
+  private void addSeeds(List<String> herald) throws Exception {
+    List<NodeAddresses> addresses = new ArrayList<>();
+    for (int i = 0; i < shape.nodeCount(); i++) {
+      addresses.add(addresses(i));
+    }
+    for (NodeAddresses each : addresses) {
+      add(each, addresses).install(herald);
     }
   }
 
