@@ -61,6 +61,7 @@ final class BackupText {
   static final class Log {
     private final PrintStream err;
     private final LogLimit failures = new LogLimit(Duration.ofMinutes(1));
+    private final LogLimit rejections = new LogLimit(Duration.ofMinutes(1));
     private List<String> damage = List.of();
     private boolean needsSuccessLine = true;
 
@@ -73,8 +74,13 @@ final class BackupText {
     }
 
     void failed(String line) {
+      failed(line, false);
+    }
+
+    /** A permanent failure needs an operator, so the outage before it must not hide it. */
+    void failed(String line, boolean isPermanent) {
       needsSuccessLine = true;
-      if (failures.allows(System.nanoTime())) {
+      if ((isPermanent ? rejections : failures).allows(System.nanoTime())) {
         print(line);
       }
     }
@@ -84,6 +90,7 @@ final class BackupText {
       if (needsSuccessLine) {
         print(line);
         failures.reset();
+        rejections.reset();
       }
       needsSuccessLine = false;
     }

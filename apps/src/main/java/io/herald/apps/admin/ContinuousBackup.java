@@ -256,7 +256,7 @@ final class ContinuousBackup {
       throw failure;
     }
     failures.incrementAndGet();
-    log.failed("cannot store a point: " + FileErrors.describe(failure));
+    log.failed("cannot store a point: " + FileErrors.describe(failure), isPermanent);
     client.useNextNode();
   }
 

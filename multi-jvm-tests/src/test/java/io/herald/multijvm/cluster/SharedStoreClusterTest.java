@@ -9,10 +9,12 @@ import com.datastax.oss.protocol.internal.util.Bytes;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.CallerLine;
+import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.CassandraProcess;
 import io.herald.multijvm.harness.FailedStart;
 import io.herald.multijvm.harness.HeraldOnly;
+import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.SharedCassandra;
@@ -199,6 +201,24 @@ class SharedStoreClusterTest {
           .anyMatch(line -> line.contains("commitlog_sync is periodic: Cassandra acknowledges"))
           .anyMatch(line -> line.contains("replication factor 1: losing one Cassandra node"));
     }
+  }
+
+  /** A follower must exit instead of retrying. */
+  @Test
+  void backupsAndFreezesAreLeftToCassandra() throws Exception {
+    String token = "--token-file=" + Files.writeString(files.resolve("token"), admin);
+    String server = "--server=" + NodeAddresses.text(nodes.get(0).http());
+    Path backup = files.resolve("backup");
+    for (HeraldTool.Result result :
+        List.of(
+            HeraldTool.result("backup", backup.toString(), server, token),
+            HeraldTool.result("backup", backup + "s", "--follow", server, token),
+            HeraldTool.result("cluster", "freeze", server, token))) {
+      assertThat(result.output()).hasLineCount(1).contains("Cassandra", "data center");
+      assertThat(result.exitCode()).isOne();
+    }
+    assertThat(backup).doesNotExist();
+    expectUndisturbed();
   }
 
   @Test

@@ -7,10 +7,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.ClusterShape;
-import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.faults.load.Workload;
 import io.herald.multijvm.harness.BrokerProcess;
+import io.herald.multijvm.harness.FollowerProcess;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
@@ -19,6 +19,7 @@ import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.multijvm.protocol.PortFuzzer;
 import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.Volume;
 import java.nio.file.Path;
@@ -29,14 +30,16 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Operates one replicated cluster under one workload. To add a case, add a phase to {@link
- * Journey#strike}. {@code -Dfaults.seed=N} selects other victims.
+ * Operates one replicated cluster under one workload and one continuous backup. To add a case, add
+ * a phase to {@link Journey#strike}. {@code -Dfaults.seed=N} selects other victims.
  */
 @Tag("long")
 @HeraldOnly("has no replication")
@@ -50,8 +53,20 @@ class MembershipTest {
   /** Three groups split into this many for a fourth node. Each then has one topic. */
   private static final int GROUPS = 6;
 
+  /** In a backup, only the segments of {@link Journey#fillArchive} reach this size. */
+  private static final int SEALED_BYTES = 384 << 10;
+
   @TempDir private Path archive;
   @TempDir private Path files;
+  @TempDir private Path destination;
+  private FollowerProcess follower; // null until it is started
+
+  @AfterEach
+  void killFollower() {
+    if (follower != null) {
+      follower.close();
+    }
+  }
 
   @Test
   void aClusterGrowsRepairsItselfRecoversAndShrinks() throws Exception {
@@ -122,17 +137,23 @@ class MembershipTest {
       entry = cluster.nodes().get(0);
 
       phase("archive some segments", this::fillArchive);
+      List<Path> sealed = sealedObjects();
+      assertThat(sealed).hasSizeGreaterThanOrEqualTo(GROUPS / 2);
       phase("grow to four, with a crash during a split or a move", this::grow);
       phase("back up and restore", this::backUpAndRestore);
-      phase("lose a disk, and repair", this::loseOne);
+      phase("lose the disk of the node that serves the backup, and repair", this::loseOne);
       phase("replace it at the same address", cluster::recover);
       phase("lose two, recover, and add two", this::loseTwo);
       phase("reject the lost nodes", this::rejectLostNodes);
       phase("shrink to three", this::shrink);
+      phase("restore the continuous backup", () -> restoreNewestPoint(sealed));
       phase("fuzz every port", () -> PortFuzzer.fuzz(entry, random.nextLong()));
     }
 
-    /** Each phase must end with all replicas on the running nodes, and all topics in service. */
+    /**
+     * Each phase must end with all replicas on the running nodes, all topics in service, and a new
+     * backup point.
+     */
     private void phase(String name, Stage.Action action) throws Exception {
       long begin = System.nanoTime();
       try {
@@ -142,11 +163,13 @@ class MembershipTest {
               action.run();
               cluster.awaitSettled();
               load.awaitProgress(load.topics());
+              follower.awaitNewPoint();
             });
       } catch (Exception | AssertionError failure) {
         for (ClusterNode node : cluster.created()) {
           System.out.println(node + " at " + node.clusterAddress() + ": " + node.logTail());
         }
+        System.out.println(follower == null ? "no follower" : follower.process().logTail());
         throw new AssertionError(name, failure);
       }
       long seconds = Duration.ofNanos(System.nanoTime() - begin).toSeconds();
@@ -166,6 +189,13 @@ class MembershipTest {
             () -> entry.http().get("/topic/describe?topic=" + topic).json(),
             json -> json.path("archived_bytes").asLong() > 0);
       }
+      follow(any());
+    }
+
+    private void follow(ClusterNode serving) throws Exception {
+      List<ClusterNode> nodes =
+          Stream.concat(Stream.of(serving), cluster.others(serving).stream()).toList();
+      follower = FollowerProcess.backup(destination, ClusterNode.serverFlag(nodes));
     }
 
     private void grow() throws Exception {
@@ -214,19 +244,44 @@ class MembershipTest {
     /** No node has all the data, but any node can back it up. */
     private void backUpAndRestore() throws Exception {
       String backup = files.resolve("backup").toString();
-      Path data = files.resolve("restored");
       long before = System.currentTimeMillis();
       retry("backup", backup, server(any()));
+      verifyRestored(backup, before);
+    }
+
+    /** The follower has seen splits, moves, failovers, and a recovery that may shorten logs. */
+    private void restoreNewestPoint(List<Path> sealed) throws Exception {
+      long before = System.currentTimeMillis();
+      follower.awaitNewPoint();
+      if (!Volume.isLong()) { // a campaign has enough traffic for other large objects
+        assertThat(sealedObjects()).as("no sealed segment is sent again").isEqualTo(sealed);
+      }
+      HeraldTool.run("verify", "--backup=" + destination);
+      verifyRestored(destination.toString(), before);
+    }
+
+    private List<Path> sealedObjects() {
+      return LiveFiles.below(destination)
+          .filter(object -> LiveFiles.bytes(object) >= SEALED_BYTES)
+          .sorted()
+          .toList();
+    }
+
+    /** The restored node has no archive, so the backup must have the evicted messages. */
+    private void verifyRestored(String backup, long before) throws Exception {
+      Path data = files.resolve("restored-" + before);
       HeraldTool.run("restore", backup, "--data-path=" + data);
-      LaunchOptions options =
-          LaunchOptions.defaults().withDataPath(data).with("--archive=" + archive);
-      try (BrokerProcess restored = BrokerProcess.start(options)) {
-        load.verifyRestored(restored.tcp(), before);
+      try (BrokerProcess restored =
+          BrokerProcess.start(LaunchOptions.defaults().withDataPath(data))) {
+        load.verifyRestored(restored, before);
       }
     }
 
     private void loseOne() throws Exception {
       ClusterNode victim = any();
+      follower.stop();
+      follow(victim);
+      follower.awaitNewPoint();
       victim.kill9();
       WorkDirectory.delete(victim.dataPath());
     }
@@ -377,7 +432,7 @@ class MembershipTest {
   }
 
   private static String server(ClusterNode node) {
-    return "--server=" + NodeAddresses.text(node.process().http());
+    return ClusterNode.serverFlag(List.of(node));
   }
 
   /**

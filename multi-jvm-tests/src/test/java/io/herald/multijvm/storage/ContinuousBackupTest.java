@@ -19,7 +19,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -29,7 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @HeraldOnly("has no backups")
 class ContinuousBackupTest {
-  private static final Duration LIMIT = Duration.ofMinutes(1);
   private static final String OTHER_SITE = "but this node belongs to site";
 
   private final InetSocketAddress address = FreePort.onLoopback();
@@ -82,11 +80,12 @@ class ContinuousBackupTest {
   }
 
   private void expectRejections(FollowerProcess follower, Path file) throws Exception {
-    follower.process().awaitLine(Pattern.compile(OTHER_SITE), LIMIT);
+    Await.until("the follower reaches the node", () -> http.get("/metrics").text().contains("herald_backup_"));
     List<Path> objects = objects();
     long lastPoint = follower.lastPointMillis();
     double failures = follower.metric("failures_total");
     Await.until("the follower retries", () -> follower.metric("failures_total") > failures + 1);
+    assertThat(follower.process().output()).contains(OTHER_SITE);
     assertThat(follower.lastPointMillis()).isPositive().isEqualTo(lastPoint);
     assertThat(HeraldTool.result("status", server).output())
         .contains("The last stored backup began");

@@ -1,5 +1,7 @@
 package io.herald.multijvm.faults.load;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.CountsReader;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -8,11 +10,11 @@ import io.herald.multijvm.faults.history.ChannelKey;
 import io.herald.multijvm.faults.history.FinalCounts;
 import io.herald.multijvm.faults.history.History;
 import io.herald.multijvm.faults.history.Invariant;
+import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -298,12 +300,22 @@ public final class Workload implements AutoCloseable {
   }
 
   /**
-   * Checks that a node with a copy of the data has all messages of the keyed topics that were
-   * acknowledged before a time in epoch milliseconds.
+   * Checks that a node with a copy of the data has all channels of the keyed topics, and all their
+   * messages that were acknowledged before a time in epoch milliseconds.
    */
-  public void verifyRestored(InetSocketAddress node, long before) {
-    keyedTopics.forEach(
-        topic -> Backlog.verify(history, node, new ChannelKey(topic, BACKLOG), before));
+  public void verifyRestored(BrokerProcess node, long before) throws Exception {
+    for (String topic : keyedTopics) {
+      assertThat(
+              new HttpProbe(node.http())
+                  .get("/topic/describe?topic=" + topic)
+                  .json()
+                  .path("channels")
+                  .findValuesAsText("channel"))
+          .as("the channels of " + topic)
+          .containsAll(CHANNELS)
+          .contains(BACKLOG);
+      Backlog.verify(history, node.tcp(), new ChannelKey(topic, BACKLOG), before);
+    }
   }
 
   /** One of its plain topics. */
