@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.function.Consumer;
@@ -63,6 +64,7 @@ final class Faults {
   private boolean aimsAtMove;
   private boolean aimsAtSplit;
   private int shots; // how many more faults may be aimed
+  private int growthShots; // how many more power cuts may hit a group that is growing from one
 
   Faults(StoreCluster cluster) {
     this.cluster = cluster;
@@ -109,8 +111,11 @@ final class Faults {
         && cluster.seeds().size() < cluster.machines.size()
         && random.nextBoolean()) {
       wipeSeeds();
+    } else if (harm == Harm.DISK_ERRORS && cluster.machines.size() < NODES_MAX) {
+      failDiskDuringMove();
     }
     shots = random.nextInt(8);
+    growthShots = simulation.oneOf(0, 1, 3);
     aimsAtMove = true;
     aimsAtSplit = true;
     Machine old = cluster.any(cluster.machines);
@@ -118,9 +123,11 @@ final class Faults {
       cluster.growTo(Math.min(NODES_MAX, cluster.machines.size() + simulation.oneOf(1, 1, 1, 2)));
     }
     if (harm == Harm.DISK_ERRORS) {
-      failing = random.nextInt(5) == 0 ? cluster.any(cluster.machines) : old;
+      failing = Objects.requireNonNullElse(failing, old);
       failing.isHarmed = true;
-      alsoFailing = random.nextBoolean() ? failing : cluster.any(cluster.machines.subList(0, 3));
+      int candidates = random.nextInt(3) > 0 ? 3 : cluster.machines.size(); // or a new node
+      alsoFailing =
+          random.nextInt(3) == 0 ? failing : cluster.machines.get(random.nextInt(candidates));
       alsoFailing.isHarmed = true;
     }
     int steps = random.nextInt(3, 14);
@@ -179,6 +186,10 @@ final class Faults {
         keepDown(member, 14 * SECOND);
       }
     }
+    if (growthShots > 0 && isGrowthStep(moment) && random.nextInt(4) == 0) {
+      growthShots--;
+      cluster.client.after(lasting(simulation.delay(10_000)), this::interruptGrowth);
+    }
     if (shots > 0
         && targets.contains(moment)
         && random.nextInt(moment == Moment.ELECTION ? 10 : 2) == 0) {
@@ -191,6 +202,31 @@ final class Faults {
               cluster.count("fault at " + moment);
             }
           });
+    }
+  }
+
+  private boolean isGrowthStep(Moment moment) {
+    return (moment == Moment.CAUGHT_UP || moment == Moment.NEW_MEMBERS)
+        && cluster.ledger.groups.stream().anyMatch(group -> group.members.size() == 1);
+  }
+
+  /** A group of one or two has no member to spare, and Ratis has special rules for it. */
+  private void interruptGrowth() {
+    cluster.count("power cut during growth");
+    for (Machine machine : cluster.machines) {
+      if (random.nextInt(3) > 0) {
+        cluster.note("FAULT cuts the power of %s while a group grows", machine);
+        cutPower(machine);
+      }
+    }
+  }
+
+  /** Adds a node while nothing else fails, so that {@link #onMove} is sure to hit. */
+  private void failDiskDuringMove() {
+    cluster.growTo(cluster.machines.size() + 1);
+    aimsAtMove = true;
+    for (int seconds = 0; seconds < 30 && (aimsAtMove || isActive()); seconds++) {
+      cluster.pass(SECOND);
     }
   }
 
@@ -216,7 +252,9 @@ final class Faults {
     cluster.note("FAULT disables %s during a move to %s", machine, target);
     cluster.count("fault at a move");
     aimsAtMove = false;
-    if (machine == failing) {
+    if (harm == Harm.DISK_ERRORS) {
+      failing = machine;
+      machine.isHarmed = true;
       machine.disk.fail(EnumSet.of(Call.WRITE, Call.FSYNC), Errno.EIO, 100, false);
       undo(15 * SECOND, machine.disk::repair);
     } else {
@@ -233,6 +271,7 @@ final class Faults {
 
   void onConverged() {
     shots = 0;
+    growthShots = 0;
     failing = null;
     aimsAtMove = false;
     aimsAtSplit = false;
