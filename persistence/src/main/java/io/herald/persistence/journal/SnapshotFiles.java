@@ -122,10 +122,18 @@ final class SnapshotFiles {
         .toList();
   }
 
+  /**
+   * Deletes the matching snapshots. That is durable only if the newest is among them, because
+   * recovery would start from it if it returned after a power failure.
+   */
   void delete(String persistenceId, Predicate<SnapshotName> criteria) throws IOException {
     synchronized (stripe(persistenceId)) {
-      for (SnapshotName name : find(persistenceId, criteria)) {
+      List<SnapshotName> all = find(persistenceId, any -> true);
+      for (SnapshotName name : all.stream().filter(criteria).toList()) {
         storage.delete(name.path());
+      }
+      if (!all.isEmpty() && criteria.test(all.get(0))) {
+        storage.syncDirectory(directory(persistenceId));
       }
     }
   }

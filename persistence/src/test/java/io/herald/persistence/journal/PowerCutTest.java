@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.persistence.JournalProtocol;
+import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.config.Durability;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.testkit.Await;
@@ -82,6 +83,19 @@ final class PowerCutTest {
         new RawStore(RawStore.settings(afterCut, Durability.POWER), new Storage.Disk())) {
       assertThat(store.read("p", 1)).hasSize(1);
     }
+  }
+
+  /** A catch-up deletes the snapshots of an earlier log with the same ID in this way. */
+  @Test
+  void theNewestSnapshotStaysDeleted() throws IOException {
+    var storage = new PowerCutStorage(root);
+    var settings = RawStore.settings(root.resolve("data"), Durability.PROCESS);
+    try (var store = new RawStore(settings, storage)) {
+      store.store().saveSnapshot("p", RawStore.record(1, 0, new byte[9]), 1).join();
+      store.store().deleteSnapshots("p", SnapshotSelectionCriteria.latest()).join();
+      storage.copyDurable(root.resolve("data"), root.resolve("cut"));
+    }
+    assertThat(root.resolve("cut/snapshots/p")).isEmptyDirectory();
   }
 
   /** Only lazily stored events may be lost. */
