@@ -216,6 +216,7 @@ public final class ReplicaComparison {
           local.markIncomplete(id, theirs.sum().highest());
           return;
         }
+        awaitCommitted();
       }
     }
 
@@ -245,6 +246,15 @@ public final class ReplicaComparison {
               () -> local.appliedTo(index), TIMEOUT_NANOS, BehindException.class::isInstance);
     }
 
+    /** A repaired or copied log may have events of entries that its replica has yet to apply. */
+    private void awaitCommitted() throws IOException {
+      var unused =
+          RemoteReplica.withRetries(
+              () -> NodeRuntime.current().await(group.group().readBarrier()),
+              TIMEOUT_NANOS,
+              any -> group.isWhole());
+    }
+
     /** Compares one chunk and returns the start of the next, or 0 at the end. */
     private long compare(String id, long from) throws IOException {
       Piece mine = null;
@@ -253,6 +263,9 @@ public final class ReplicaComparison {
           attempt < ATTEMPTS_MAX && (attempt == 0 || !theirs.hasAllOf(mine, from));
           attempt++) {
         long index = attempt == 0 ? 0 : theirs.index();
+        if (attempt > 0) {
+          awaitCommitted();
+        }
         awaitApplied(index);
         Piece first;
         try {
