@@ -39,9 +39,17 @@ public final class GroupDirectory {
   /** Deletes a directory tree atomically, because Raft cannot start from a partly deleted one. */
   public static void deleteAll(Path directory) throws IOException {
     Path gone = directory.resolveSibling(directory.getFileName() + ".gone");
-    PrivateDirectory.delete(gone); // left over from an earlier run
+    deleteRenamed(gone); // left over from an earlier run
     if (FileStatus.exists(directory)) {
-      PrivateDirectory.delete(Files.move(directory, gone, StandardCopyOption.ATOMIC_MOVE));
+      deleteRenamed(Files.move(directory, gone, StandardCopyOption.ATOMIC_MOVE));
+    }
+  }
+
+  /** Without the fsync, a power failure could undo the rename, but not the deletions. */
+  private static void deleteRenamed(Path gone) throws IOException {
+    if (FileStatus.exists(gone)) {
+      PrivateDirectory.sync(gone.getParent());
+      PrivateDirectory.delete(gone);
     }
   }
 }
