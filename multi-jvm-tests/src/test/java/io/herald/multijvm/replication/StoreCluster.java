@@ -367,7 +367,9 @@ final class StoreCluster {
       operator.followAdvice();
       Optional<String> obstacle = faults.isActive() ? Optional.of("faults") : obstacle(firstSerial);
       if (obstacle.isEmpty() && now() - calmSince >= calmNanos) {
-        obstacle = difference();
+        long compared = now(); // an aimed fault may begin during the comparison
+        obstacle =
+            difference().or(() -> Optional.of("faults").filter(any -> faults.end > compared));
         if (obstacle.isEmpty()) {
           break;
         }
