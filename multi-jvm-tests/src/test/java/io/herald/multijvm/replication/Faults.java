@@ -11,8 +11,10 @@ import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -152,10 +154,13 @@ final class Faults {
       case DISK_ERRORS -> failing == alsoFailing ? failDisk(failing) : failTwoStores();
       case DISASTER -> causeDisaster();
       case CORRUPT_STORE ->
-          random.nextInt(3) > 0
-              ? corruptLatest(machine, "journal/.*log")
-              : corrupt(machine, random.nextInt(5) == 0 ? "snapshots/.*snap" : "journal/.*log")
-                  && readWhileAlone(machine);
+          switch (random.nextInt(4)) {
+            case 0 -> shortenLogs(machine);
+            case 1 ->
+                corrupt(machine, random.nextInt(5) == 0 ? "snapshots/.*snap" : "journal/.*log")
+                    && readWhileAlone(machine);
+            default -> corruptLatest(machine, "journal/.*log");
+          };
       case CORRUPT_RAFT_LOG ->
           random.nextInt(3) > 0
               ? corruptLatest(machine, "raft/.*/log_inprogress.*")
@@ -505,6 +510,28 @@ final class Faults {
     files(machine, paths).forEach(file -> flip(machine, file, Faults::inLastRecord));
     cluster.count("corruption while a node lags");
     cluster.pass(10 * SECOND);
+    return true;
+  }
+
+  /** Truncates or deletes some files of a stopped node, which no checksum reveals. */
+  private boolean shortenLogs(Machine machine) {
+    kill(machine);
+    machine.isHarmed = true;
+    for (Path copy : files(machine, "journal/.*log")) {
+      Path file = machine.disk.path().resolve(copy.toString());
+      int dice = random.nextInt(8);
+      try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+        if (dice == 0) {
+          cluster.note("%s is deleted", file);
+          Files.delete(file);
+        } else if (dice == 1) {
+          cluster.note("%s is truncated", file);
+          channel.truncate(random.nextLong(channel.size())).force(true);
+        }
+      } catch (IOException unexpected) {
+        throw new UncheckedIOException(unexpected);
+      }
+    }
     return true;
   }
 

@@ -46,7 +46,9 @@ class ReplicationSimulationTest {
                   "fault at SPLIT",
                   "fault at a move",
                   "late proposal",
+                  "leader of a recovered group",
                   "one-way cut",
+                  "power cut during growth",
                   "power cut of all nodes",
                   "proposal timeout",
                   "removal",
@@ -68,7 +70,7 @@ class ReplicationSimulationTest {
   @Test
   @Tag("long")
   void fixedSeedsPass() throws Exception {
-    assertReached(output(start(true, "replicas:4+32")), SITUATIONS);
+    assertReached(output(start(true, "replicas:4+50")), SITUATIONS);
   }
 
   /** Runs its jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */

@@ -43,6 +43,9 @@ final class Topics implements Leadership.Listener, Compressor.Policy {
   @Override
   public void elected(int shard, LeaderEpoch epoch) {
     cluster.check(epochs.put(shard, epoch) == null, "group %d is elected twice", shard);
+    if (epoch.recoveredMillis() > 0) {
+      cluster.count("leader of a recovered group");
+    }
     cluster.ledger.logs.stream().filter(log -> shardOf(log) == shard).forEach(this::use);
   }
 
