@@ -7,10 +7,6 @@ import akka.actor.BootstrapSetup;
 import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.pattern.Patterns;
-import akka.persistence.Persistence;
-import akka.persistence.SnapshotMetadata;
-import akka.persistence.SnapshotProtocol;
 import akka.persistence.query.EventEnvelope;
 import akka.persistence.query.PersistenceQuery;
 import akka.stream.javadsl.Sink;
@@ -56,139 +52,51 @@ final class Machine implements AutoCloseable, Leadership.Listener {
   private volatile Function<Integer, CompletionStage<Done>> flush =
       shard -> CompletableFuture.completedFuture(Done.getInstance());
 
-  Machine(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
-      throws IOException {
-    this(directory, self, members, changeBytesMax, LOG_BYTES);
+  /** What a test may change before a machine starts. */
+  static final class Options {
+    int changeBytesMax = 1 << 20;
+    long logBytes = LOG_BYTES;
+    Duration cooldown = Duration.ZERO;
+    boolean rejoins;
+
+    /** The store stalls while this holds, until {@link FaultyStorage#resume}. */
+    BooleanSupplier stalls = () -> false;
   }
 
-  Machine(
-      Path directory,
-      Endpoint self,
-      List<Endpoint> members,
-      int changeBytesMax,
-      Duration replaceAfter)
+  static Machine start(
+      Path directory, Endpoint self, List<Endpoint> seeds, Consumer<Options> changes)
       throws IOException {
-    this(
-        directory,
-        self,
-        members,
-        changeBytesMax,
-        LOG_BYTES,
-        Duration.ofSeconds(3),
-        replaceAfter,
-        Duration.ZERO,
-        false,
-        disk -> {});
-  }
-
-  Machine(Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax, long logBytes)
-      throws IOException {
-    this(
-        directory,
-        self,
-        members,
-        changeBytesMax,
-        logBytes,
-        Duration.ofSeconds(3),
-        Duration.ZERO,
-        Duration.ZERO,
-        false,
-        disk -> {});
-  }
-
-  /** A machine whose store stalls while the condition holds, until {@link FaultyStorage#resume}. */
-  static Machine stalled(
-      Path directory,
-      Endpoint self,
-      List<Endpoint> members,
-      int changeBytesMax,
-      BooleanSupplier condition)
-      throws IOException {
-    return new Machine(
-        directory,
-        self,
-        members,
-        changeBytesMax,
-        LOG_BYTES,
-        Duration.ofSeconds(3),
-        Duration.ZERO,
-        Duration.ZERO,
-        false,
-        disk -> disk.stallWhile(condition));
-  }
-
-  private Machine(
-      Path directory,
-      Endpoint self,
-      List<Endpoint> members,
-      int changeBytesMax,
-      long logBytes,
-      Duration failureAfter,
-      Duration replaceAfter,
-      Duration cooldown,
-      boolean rejoins,
-      Consumer<FaultyStorage> beforeStart)
-      throws IOException {
-    this(
-        directory,
-        new ReplicaSettings(
-            "test",
-            self,
-            "",
-            self,
-            members,
-            directory.resolve("raft"),
-            failureAfter,
-            replaceAfter,
-            cooldown,
-            rejoins,
-            changeBytesMax,
-            logBytes,
-            100 << 20,
-            Optional.empty()));
-    EmbeddedStore opened = store();
-    beforeStart.accept(disk);
+    var options = new Options();
+    changes.accept(options);
+    var machine =
+        new Machine(
+            directory,
+            new ReplicaSettings(
+                "test",
+                self,
+                "",
+                self,
+                seeds,
+                directory.resolve("raft"),
+                Duration.ofSeconds(3),
+                Duration.ZERO,
+                options.cooldown,
+                options.rejoins,
+                options.changeBytesMax,
+                options.logBytes,
+                100 << 20,
+                Optional.empty()));
+    EmbeddedStore opened = machine.store();
+    machine.disk.stallWhile(options.stalls);
     try {
-      replicas.start(opened);
+      machine.replicas.start(opened);
     } catch (IllegalStateException rejected) {
-      close();
+      machine.close();
       throw rejected;
     }
-    replicas.leadership().listen(this);
-    replicas.allowJoining();
-  }
-
-  /** A machine with {@code --cluster-rejoin}. */
-  static Machine rejoining(
-      Path directory, Endpoint self, List<Endpoint> members, int changeBytesMax)
-      throws IOException {
-    return new Machine(
-        directory,
-        self,
-        members,
-        changeBytesMax,
-        LOG_BYTES,
-        Duration.ofSeconds(3),
-        Duration.ZERO,
-        Duration.ZERO,
-        true,
-        disk -> {});
-  }
-
-  /** A machine whose cooldown after a restart outlasts the test. */
-  static Machine coolingDown(Path directory, Endpoint self, List<Endpoint> members)
-      throws IOException {
-    return new Machine(
-        directory,
-        self,
-        members,
-        1 << 20,
-        LOG_BYTES,
-        Duration.ofSeconds(3),
-        Duration.ZERO,
-        Duration.ofDays(1),
-        false,
-        disk -> {});
+    machine.leadership().listen(machine);
+    machine.replicas.allowJoining();
+    return machine;
   }
 
   /** A standalone machine. */
@@ -276,15 +184,6 @@ herald.embedded-store.durability = process
   /** Fails unless the machine leads the group of the persistence ID. */
   CompletableFuture<?> write(String id, long sequenceNr, Object event) {
     return writer.write(id, sequenceNr, event);
-  }
-
-  /** Completes when a majority has the snapshot. */
-  CompletableFuture<?> saveSnapshot(String id, long sequenceNr, String state) {
-    return Patterns.ask(
-            Persistence.get(system).snapshotStoreFor("", ConfigFactory.empty()),
-            new SnapshotProtocol.SaveSnapshot(new SnapshotMetadata(id, sequenceNr, 1), state),
-            Duration.ofMinutes(1))
-        .toCompletableFuture();
   }
 
   List<String> read(String id) {

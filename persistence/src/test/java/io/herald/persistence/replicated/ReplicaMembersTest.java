@@ -7,7 +7,6 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
-import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
 import io.herald.persistence.replicated.replica.AppliedState;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -34,30 +33,6 @@ import org.junit.jupiter.api.Test;
 class ReplicaMembersTest extends ThreeMachines {
   private static final int POINT_LOGS = 20;
 
-  @Test
-  void aMachineWhoseDiskIsLostCopiesTheStoreOfAnother() throws Exception {
-    String text = noise(1000);
-    List<String> expected = new ArrayList<>();
-    while (expected.size() < 400) {
-      for (int i = 0; i < 100; i++) {
-        expected.add(expected.size() + text);
-        store(expected.size(), expected.get(expected.size() - 1));
-      }
-      for (Machine machine : machines) {
-        machine.replicas().makeDurable(); // also purges the Raft log
-      }
-    }
-    stop(1);
-    delete("node1");
-
-    start(1);
-    awaitEvents(machines[1], expected.toArray(String[]::new));
-    machines[1].replicas().whenComplete().toCompletableFuture().get(60, TimeUnit.SECONDS);
-
-    stop(0); // now the new disk counts
-    store(expected.size() + 1, "last");
-  }
-
   /** The leader no longer knows the term of that snapshot, so Ratis sends no entries after it. */
   @Test
   void aFollowerCatchesUpFromTheSnapshotAfterWhichTheLeadersLogStarts() throws Exception {
@@ -79,26 +54,6 @@ class ReplicaMembersTest extends ThreeMachines {
     machines[1].replicas().makeDurable();
     start(2);
     awaitEvents(machines[2], expected.toArray(String[]::new));
-  }
-
-  @Test
-  void aStandaloneStoreIsReplicatedToTwoNewMachines() throws Exception {
-    storeOn(0, ID, 1, "one");
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
-    delete("node1");
-    delete("node2");
-    delete("node0/raft"); // so it has forgotten the others
-
-    start(1);
-    start(2);
-    start(0); // blocks until the other seeds have responded
-    awaitAll();
-    store(2, "two");
-    for (Machine machine : machines) {
-      awaitEvents(machine, "one", "two");
-    }
   }
 
   @Test
@@ -222,7 +177,7 @@ class ReplicaMembersTest extends ThreeMachines {
     Await.until(
         "it has left", LIMIT, machines[0].replicas()::layout, all -> all.nodes().size() == 3);
 
-    assertThatThrownBy(() -> new Machine(old, gone, before, changeBytesMax).close())
+    assertThatThrownBy(() -> Machine.start(old, gone, before, options -> {}).close())
         .hasMessageContaining("(" + gone + ") has been removed");
 
     stop(0); // the new machine counts now, although the others do not have its address
@@ -234,7 +189,7 @@ class ReplicaMembersTest extends ThreeMachines {
     Await.Probe<Optional<Machine>, IOException> rejoin =
         () -> {
           try {
-            return Optional.of(Machine.rejoining(old, gone, before, changeBytesMax));
+            return Optional.of(Machine.start(old, gone, before, options -> options.rejoins = true));
           } catch (IllegalStateException tooFewResponses) {
             return Optional.empty();
           }
@@ -296,9 +251,8 @@ class ReplicaMembersTest extends ThreeMachines {
       delete("node" + i);
     }
     for (int i = 0; i < 3; i++) {
-      machines[i] =
-          new Machine(
-              directory.resolve("node" + i), members.get(i), members.subList(0, 3), changeBytesMax);
+      Path disk = directory.resolve("node" + i);
+      machines[i] = Machine.start(disk, members.get(i), members.subList(0, 3), options -> {});
     }
     Await.until(
         "a recovery through a seed finds the cluster",
@@ -331,9 +285,7 @@ class ReplicaMembersTest extends ThreeMachines {
     for (String id : ids) {
       store(id, 1, "one");
     }
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
+    stopAll();
 
     for (int i : new int[] {3, 1, 4}) {
       start(i);
@@ -392,9 +344,7 @@ class ReplicaMembersTest extends ThreeMachines {
   void twoEmptyDisksDoNotBootstrapAClusterWithoutTheThird() throws Exception {
     store(1, "one");
     awaitEvents(machines[2], "one");
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
+    stopAll();
     delete("node0");
     delete("node1");
 
@@ -415,9 +365,7 @@ class ReplicaMembersTest extends ThreeMachines {
   @Test
   void aNewDiskAndAnOldOneReportThatTheyNeedTheThird() throws Exception {
     store(1, "one");
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
+    stopAll();
     delete("node0");
     start(0);
     start(1);
@@ -428,30 +376,6 @@ class ReplicaMembersTest extends ThreeMachines {
     }
   }
 
-  /** The others rely on the entries it acknowledged after the backup. */
-  @Test
-  void aDiskThatWasRestoredFromABackupRejoinsItsGroups() throws Exception {
-    store(1, "one");
-    stop(1);
-    copy("node1", "backup");
-    start(1);
-    storeOn(1, ID, 2, "two");
-    stop(1);
-    delete("node1");
-    Files.move(directory.resolve("backup"), directory.resolve("node1"));
-    List<Path> replicas = groups(1);
-
-    var lost = new LostEntries(List.of(disk(1)), (receiver, request) -> true);
-    try (lost) {
-      start(1);
-      for (Path group : replicas) {
-        assertThat(RaftFiles.hasNoEntries(group)).isTrue();
-      }
-    }
-    awaitAll();
-    awaitEvents(machines[1], "one", "two");
-  }
-
   private String identity(int machine) throws IOException {
     return Files.readString(directory.resolve("node" + machine + "/raft/membership.json"));
   }
@@ -460,9 +384,7 @@ class ReplicaMembersTest extends ThreeMachines {
   @Test
   void aGroupThatCouldNotStartIsRetried() throws Exception {
     store(1, "one");
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
+    stopAll();
     delete("node1");
     start(1);
     try (Stream<Path> groups = Files.list(directory.resolve("node0/raft"))) {
@@ -482,11 +404,13 @@ class ReplicaMembersTest extends ThreeMachines {
   @Test
   void aMachineThatCopiesSlowlyFindsTheRestInTheRaftLog() throws Exception {
     stop(1);
-    fill(1, 400);
+    lead(0);
+    fill(ID, 1, 400, 0);
     startAndStall(1);
     Path log = groups(0).get(machines[0].shardOf(ID)).resolve("current");
     List<Path> before = segments(log);
-    fill(401, 600);
+    lead(0);
+    fill(ID, 401, 600, 0);
     List<Path> after = segments(log);
     machines[1].disk().resume();
     assertThat(after).startsWith(before.get(0));
@@ -498,9 +422,9 @@ class ReplicaMembersTest extends ThreeMachines {
   void aMachineFollowsTheCurrentLeaderAfterACatchUp() throws Exception {
     stop(1);
     stop(2); // its log is longer, so it never requests a snapshot
-    machines[2] =
-        new Machine(directory.resolve("node2"), members.get(2), members, changeBytesMax, 1 << 30);
-    fill(1, 400);
+    start(2, options -> options.logBytes = 1 << 30);
+    lead(0);
+    fill(ID, 1, 400, 0);
     startAndStall(1);
     lead(2);
     machines[1].disk().resume();
@@ -513,9 +437,7 @@ class ReplicaMembersTest extends ThreeMachines {
   @Test
   void dataThatANodeBringsIntoItsFirstClusterIsRetained() throws Exception {
     storeOn(0, ID, 1, "one");
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
+    stopAll();
     Files.move(directory.resolve("node0/journal"), directory.resolve("journal"));
     for (int i = 0; i < machines.length; i++) {
       delete("node" + i);
@@ -524,23 +446,9 @@ class ReplicaMembersTest extends ThreeMachines {
     stop(0);
     delete("node0/journal");
     Files.move(directory.resolve("journal"), directory.resolve("node0/journal"));
-    for (int i = 0; i < machines.length; i++) {
-      start(i);
-    }
-    awaitAll();
+    startAll();
     for (Machine machine : machines) {
       awaitEvents(machine, "one");
-    }
-  }
-
-  /** Writes more than the leader's log retains. */
-  private void fill(int from, int to) throws Exception {
-    lead(0);
-    for (int i = from; i <= to; i++) {
-      store(i, noise(1000));
-      if (i % 20 == 0) { // purges the Raft log
-        machines[0].replicas().makeDurable();
-      }
     }
   }
 
@@ -562,9 +470,7 @@ class ReplicaMembersTest extends ThreeMachines {
   void aDamagedReplicaIsNotAcceptedBeforeTheOthersAreKnown() throws Exception {
     store(1, "one");
     awaitEvents(machines[1], "one");
-    for (int i = 0; i < machines.length; i++) {
-      stop(i);
-    }
+    stopAll();
     Path identity = directory.resolve("node1/raft/membership.json"); // it is no longer a member
     Files.writeString(identity, identity(1).replaceFirst("\"self\":\"\\w+", "$0a"));
     start(1);

@@ -34,18 +34,6 @@ class ReplicaRecoveryTest extends ThreeMachines {
   private static final String MISSED = "segment|orders|1|0|2";
   private static final int MISSED_EVENTS = 400;
 
-  /** Stores more than the Raft logs of the running machines retain. */
-  private void outrunRaftLogs(String id) {
-    for (int i = 1; i <= MISSED_EVENTS; i++) {
-      store(id, i, noise(1000));
-      for (Machine machine : machines) {
-        if (machine != null && i % 20 == 0) {
-          machine.replicas().makeDurable();
-        }
-      }
-    }
-  }
-
   private void awaitCount(int machine, String id, long count) {
     Await.until(
         "machine " + machine + " has all of " + id,
@@ -88,7 +76,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     // An earlier catch-up may have left the snapshots of a log that has since been deleted.
     Path orphan = Files.createDirectory(directory.resolve("node2/snapshots/cursor|orders|1|0|old"));
     lead(0);
-    outrunRaftLogs(MISSED);
+    fill(MISSED, 1, MISSED_EVENTS, 0, 1);
     awaitCount(1, MISSED, MISSED_EVENTS);
 
     startAndStall(2);
@@ -168,7 +156,7 @@ class ReplicaRecoveryTest extends ThreeMachines {
     store(1, "one");
     stop(2);
     lead(0);
-    outrunRaftLogs(MISSED);
+    fill(MISSED, 1, MISSED_EVENTS, 0, 1);
     awaitCount(1, MISSED, MISSED_EVENTS);
     Path group = groups(1).get(machines[1].shardOf(ID));
     AppliedState before =

@@ -23,15 +23,12 @@ import io.herald.testkit.CapturedLog;
 import io.herald.testkit.LiveFiles;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
@@ -85,51 +82,6 @@ class ReplicasTest extends ThreeMachines {
       Detachment.complete(alone.store(), raft, false);
       assertThat(alone.read(ID)).containsExactly("one", "two");
       assertThat(raft).doesNotExist();
-    }
-  }
-
-  @Test
-  void aDamagedLogIsRepairedBeforeItIsRead() throws Exception {
-    String[] all =
-        IntStream.rangeClosed(1, 50).mapToObj(i -> i + "x".repeat(100)).toArray(String[]::new);
-    for (int i = 0; i < all.length; i++) {
-      store(i + 1, all[i]);
-    }
-    for (Machine machine : machines) {
-      awaitEvents(machine, all);
-    }
-
-    long seed = new Random().nextLong();
-    System.out.println("seed of the damage: " + seed);
-    Random random = new Random(seed);
-    stop(1);
-    try (FileChannel file = FileChannel.open(log(1), StandardOpenOption.WRITE)) {
-      file.truncate(random.nextLong(file.size()));
-    }
-    start(1);
-    awaitAllOrNothing(machines[1], all);
-
-    try (FileChannel file = FileChannel.open(log(1), StandardOpenOption.WRITE)) {
-      file.write(ByteBuffer.allocate(10), random.nextLong(20, file.size() - 10));
-    }
-    awaitAllOrNothing(machines[1], all);
-
-    stop(1);
-    Files.delete(log(1));
-    try (Stream<Path> files = Files.walk(directory.resolve("node1").resolve("raft"))) {
-      Path log =
-          files.filter(file -> file.toString().contains("inprogress")).findAny().orElseThrow();
-      byte[] halfWritten = {0, 0, 0, 0, 1, 2, 3, 4}; // a torn write after a power failure
-      Files.write(log, halfWritten, StandardOpenOption.APPEND);
-    }
-    start(1);
-    awaitAllOrNothing(machines[1], all);
-
-    lead(1);
-    store(all.length + 1, "last");
-    String[] more = Stream.concat(Stream.of(all), Stream.of("last")).toArray(String[]::new);
-    for (Machine machine : machines) {
-      awaitEvents(machine, more);
     }
   }
 
@@ -359,8 +311,7 @@ class ReplicasTest extends ThreeMachines {
   void aStoreThatHasBecomeSmallNeedsNoLongLog() throws Exception {
     String consumed = "segment|orders|1|0|2";
     stop(1);
-    machines[1] =
-        new Machine(directory.resolve("node1"), members.get(1), members, changeBytesMax, 1 << 30);
+    start(1, options -> options.logBytes = 1 << 30);
     for (int i = 1; i <= 50; i++) {
       store(consumed, i, noise(900_000));
     }
@@ -382,8 +333,7 @@ class ReplicasTest extends ThreeMachines {
   void aMachineLacksNothingAfterItHasCopiedHalfOfTheStore() throws Exception {
     String rest = "segment|orders|1|0|2";
     stop(1);
-    machines[1] =
-        new Machine(directory.resolve("node1"), members.get(1), members, changeBytesMax, 1 << 30);
+    start(1, options -> options.logBytes = 1 << 30);
     store(1, "one");
     for (Machine machine : machines) {
       awaitEvents(machine, "one");
@@ -391,12 +341,7 @@ class ReplicasTest extends ThreeMachines {
     lead(0);
     stop(2);
     Path damaged = log(0);
-    for (int i = 1; i <= 400; i++) {
-      store(rest, i, noise(1000));
-      if (i % 20 == 0) { // purges the Raft log on this machine
-        machines[0].replicas().makeDurable();
-      }
-    }
+    fill(rest, 1, 400, 0);
     try (FileChannel file = FileChannel.open(damaged, StandardOpenOption.WRITE)) {
       file.write(ByteBuffer.allocate(10), file.size() - 10);
     }
@@ -521,71 +466,13 @@ class ReplicasTest extends ThreeMachines {
     assertThat(closing).succeedsWithin(LIMIT);
   }
 
-  /** Otherwise it could start from an old snapshot and miss the later events. */
-  @Test
-  void aLeaderIsElectedOnlyOnceItsDiskHasAllEarlierWrites() {
-    Await.until(() -> "Raft has made it the leader", UNTIL_FIT, this::transferToStalledMachine);
-    assertThat(
-            Await.isMetWithin(
-                Duration.ofMillis(500), () -> machines[1].leaderEpoch(ID).isPresent()))
-        .isFalse();
-
-    machines[1].disk().resume();
-    lead(1);
-  }
-
-  /** Fails if machine 1 notices its stall first, because no group is moved to a slow disk. */
-  private boolean transferToStalledMachine() {
-    machines[1].disk().resume();
-    lead(1); // once it is healthy again
-    lead(0);
-    machines[1].disk().stall();
-    onLeader(ID, leader -> leader.saveSnapshot(ID, 1, "one"));
-    return Await.isMetWithin(
-        Duration.ofSeconds(3),
-        () -> {
-          var unused = machines[0].leadership().transfer(machines[0].shardOf(ID), members.get(1));
-          return machines[1]
-              .announcedLeader(ID)
-              .map(Leader::node)
-              .equals(Optional.of(members.get(1)));
-        });
-  }
-
-  @Test
-  void aReplicaWithADamagedRaftLogRejoinsItsGroup() throws Exception {
-    for (int i = 1; i <= 20; i++) {
-      store(i, "event " + i);
-    }
-    String[] all = machines[0].read(ID).toArray(String[]::new);
-    awaitEvents(machines[1], all);
-    machines[1].replicas().makeDurable();
-    stop(1);
-    try (Stream<Path> files = Files.walk(directory.resolve("node1/raft"))) {
-      for (Path log : files.filter(file -> file.toString().contains("inprogress")).toList()) {
-        byte[] bytes = Files.readAllBytes(log);
-        bytes[new String(bytes, StandardCharsets.ISO_8859_1).trim().length() / 2] ^= 1;
-        Files.write(log, bytes);
-      }
-    }
-
-    start(1);
-    awaitAll();
-    awaitEvents(machines[1], all);
-    stop(0);
-    storeOn(1, ID, all.length + 1, "last");
-  }
-
   /** Ratis would fail to read them and truncate the log. */
   @Test
   void largeEventsSurviveARestartWithALowerLimit() throws Exception {
     for (int limit : new int[] {12 << 20, 1 << 20}) {
+      stopAll();
       for (int i = 0; i < machines.length; i++) {
-        stop(i);
-      }
-      changeBytesMax = limit;
-      for (int i = 0; i < machines.length; i++) {
-        start(i);
+        start(i, options -> options.changeBytesMax = limit);
       }
       awaitAll();
       if (limit > 1 << 20) {

@@ -11,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -273,7 +274,7 @@ class SickDiskTest extends ThreeMachines {
   void aRestartedMachineLeadsOnlyIfNoOtherCan() throws Exception {
     storeOn(0, ID, 1, "first");
     stop(1);
-    machines[1] = Machine.coolingDown(directory.resolve("node1"), members.get(1), members);
+    start(1, options -> options.cooldown = Duration.ofDays(1));
     awaitCondition(1, Condition.COOLING_DOWN);
     lead(0);
     assertThat(machines[0].leadership().transfer(GROUP, members.get(1))).failsWithin(LIMIT);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.membership.ReplicaReport;
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.disk.Detachment;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.KeySpace;
@@ -20,7 +21,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Random;
@@ -28,6 +28,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -51,8 +52,6 @@ abstract class ThreeMachines {
   @TempDir Path directory;
   final List<Endpoint> members = new ArrayList<>();
   Machine[] machines = new Machine[3];
-  int changeBytesMax = 1 << 20;
-  Duration replaceAfter = Duration.ZERO;
 
   @BeforeEach
   void startAll() throws Exception {
@@ -72,9 +71,11 @@ abstract class ThreeMachines {
   }
 
   void start(int i) throws IOException {
-    machines[i] =
-        new Machine(
-            directory.resolve("node" + i), members.get(i), members, changeBytesMax, replaceAfter);
+    start(i, options -> {});
+  }
+
+  void start(int i, Consumer<Machine.Options> changes) throws IOException {
+    machines[i] = Machine.start(directory.resolve("node" + i), members.get(i), members, changes);
   }
 
   /**
@@ -85,13 +86,7 @@ abstract class ThreeMachines {
   void startAndStall(int i) throws IOException {
     // A leader without a snapshot would send its whole log instead.
     Stream.of(machines).filter(Objects::nonNull).forEach(other -> other.replicas().makeDurable());
-    machines[i] =
-        Machine.stalled(
-            directory.resolve("node" + i),
-            members.get(i),
-            members,
-            changeBytesMax,
-            () -> isCatchingUp(i));
+    start(i, options -> options.stalls = () -> isCatchingUp(i));
     Await.until(() -> "it catches up", LIMIT, () -> isCatchingUp(i));
   }
 
@@ -105,6 +100,16 @@ abstract class ThreeMachines {
     for (int i = 0; i < machines.length; i++) {
       if (machines[i] != null) {
         stop(i);
+      }
+    }
+  }
+
+  /** Stores events, and keeps the Raft logs of some machines short. */
+  void fill(String id, int from, int to, int... purging) {
+    for (int n = from; n <= to; n++) {
+      store(id, n, noise(1000));
+      if (n % 20 == 0) {
+        IntStream.of(purging).forEach(machine -> machines[machine].replicas().makeDurable());
       }
     }
   }
@@ -271,11 +276,7 @@ abstract class ThreeMachines {
   }
 
   void delete(String path) throws IOException {
-    try (Stream<Path> files = Files.walk(directory.resolve(path))) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(file);
-      }
-    }
+    PrivateDirectory.delete(directory.resolve(path));
   }
 
   void store(long sequenceNr, String event) {

@@ -5,6 +5,7 @@ import static io.herald.persistence.replicated.membership.SurveyedCluster.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.RecoveryReport.Source;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.Recovery.Restart;
@@ -64,6 +65,8 @@ class RecoveryTest {
     assertThat(recovery.restarts())
         .map(RecoveryTest::choice)
         .containsExactly(List.of(1, member(2), Source.COMPLETE));
+    assertThat(recovery.restarts().get(0).survivors())
+        .containsExactly(new RecoveryReport.Replica(node(2).toString(), Source.COMPLETE, 0, 1, 9));
     assertThat(recovery.map().removed()).containsExactly(member(1), member(3));
     assertThat(recovery.map().group(1).epoch(1))
         .isGreaterThan(cluster.map.group(1).epoch(1_000_000));
@@ -98,6 +101,16 @@ class RecoveryTest {
     }
     assertThat(lost.obsoleteAmong(others, true)).as("logs without a claim").isFalse();
     assertThat(lost.obsoleteAmong(others, false)).isTrue();
+  }
+
+  @Test
+  void anUnavailableGroupSaysWhatItNeeds() {
+    cluster.lose(1, 3);
+    assertThat(cluster.survey().problem(1).orElseThrow())
+        .contains("survives on " + node(2), "Restart or reconnect " + node(1))
+        .endsWith("recover --lost=" + node(1) + "," + node(3));
+    cluster.members.set(1, List.of(member(2)));
+    assertThat(cluster.survey().problem(1).orElseThrow()).contains("only one replica");
   }
 
   @Test
