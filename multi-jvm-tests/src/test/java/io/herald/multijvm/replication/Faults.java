@@ -181,6 +181,9 @@ final class Faults {
   }
 
   void aimAt(Moment moment, Machine subject) {
+    if (moment == Moment.SUSPECT_TAIL && (harm == Harm.LOST_NODE || harm == Harm.WIPED_DISK)) {
+      cluster.operator.mayRecover = true; // this replica votes only if the lost disk responds
+    }
     if (moment == Moment.SPLITTING && aimsAtSplit) {
       aimsAtSplit = false;
       if (failing != null) {
