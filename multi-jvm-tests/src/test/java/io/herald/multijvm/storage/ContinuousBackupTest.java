@@ -80,7 +80,9 @@ class ContinuousBackupTest {
   }
 
   private void expectRejections(FollowerProcess follower, Path file) throws Exception {
-    Await.until("the follower reaches the node", () -> http.get("/metrics").text().contains("herald_backup_"));
+    Await.until(
+        "the follower reaches the node",
+        () -> http.get("/metrics").text().contains("herald_backup_"));
     List<Path> objects = objects();
     long lastPoint = follower.lastPointMillis();
     double failures = follower.metric("failures_total");

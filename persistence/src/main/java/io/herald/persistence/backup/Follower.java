@@ -314,7 +314,9 @@ public final class Follower {
     return head != null && newest != null && nowMillis() - head.expiredMillis() >= periodMillis();
   }
 
-  /** Both clocks must agree, and time stands still for a follower that stores no points. */
+  /**
+   * The earlier of the node's time at the newest point and this clock, so a stall expires nothing.
+   */
   private long nowMillis() {
     return Math.min(newest.endedMillis(), NodeClock.millis());
   }
@@ -355,7 +357,7 @@ public final class Follower {
 
   /**
    * Deletes the objects of earlier points that the first point does not use. No later point does,
-   * because a point only uses objects of its own and of its parent.
+   * because a point only uses its own objects and those of its parent.
    */
   private void deleteObjects(List<PointKey> points, long first) throws IOException {
     List<PointKey> oldest = points.stream().filter(point -> point.number() == first).toList();

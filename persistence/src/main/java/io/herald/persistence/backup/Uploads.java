@@ -16,7 +16,7 @@ import java.util.function.Function;
 /**
  * Stores the pieces of one attempt at a point, and adds them to the index in order once they are
  * durable. What a failed attempt has stored is therefore kept for the next. A large or sealed piece
- * gets an object of its own, and the others share a pack.
+ * gets a separate object, and the others share a pack.
  */
 final class Uploads implements PointSink {
   private static final int OWN_OBJECT_BYTES = 256 << 10;

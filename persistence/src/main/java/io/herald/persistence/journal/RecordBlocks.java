@@ -7,7 +7,7 @@ import java.nio.ByteBuffer;
 
 /**
  * The records of one log as a backup stores them, independent of the files that they came from. The
- * records have a salt of 0, and each is an atomic write of its own. Their bytes are cut into blocks
+ * records have a salt of 0, and each is a separate atomic write. Their bytes are cut into blocks
  * without regard to record boundaries.
  *
  * <pre>
