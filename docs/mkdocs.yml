@@ -50,7 +50,7 @@ nav:
       - docs/guide/clusters.md
       - docs/guide/security.md
       - docs/guide/backup.md
-      - A standby site: guide/standby.md
+      - docs/guide/standby.md
       - docs/guide/log-storms.md
       - docs/guide/monitoring.md
       - docs/guide/console.md

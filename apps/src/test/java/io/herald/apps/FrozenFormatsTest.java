@@ -49,6 +49,7 @@ class FrozenFormatsTest {
   private static final String JSON =
       """
       cluster.membership.RecoveryReport
+      cluster.membership.SiteState
       console.AuditTrail$Entry
       console.MetricsSeries
       http.response.ClusterResponse
@@ -56,6 +57,7 @@ class FrozenFormatsTest {
       http.response.ResponseBodies$DeadLetterReasons
       http.response.ResponseBodies$Found
       http.response.TopicPublishers
+      persistence.backup.BackupPart$Captured
       persistence.journal.StoreCopy$Progress
       persistence.replicated.OperatorRequests$Request
       persistence.replicated.OperatorRequests$Response
@@ -78,7 +80,7 @@ class FrozenFormatsTest {
   private static final String EXACT =
       """
       lookup.registry.RegistryPart
-      persistence.journal.Backup$Step
+      persistence.backup.Frames$Type
       persistence.replicated.membership.ClusterMap
       persistence.replicated.ratis.transport.RaftConnections$Kind
       """;
@@ -103,7 +105,6 @@ class FrozenFormatsTest {
       lookup.registry.RegistryParts#COUNT
       lookup.registry.ReplicatedPart$PartKey#PREFIX
       persistence.RecordSerializer#IDENTIFIER
-      persistence.replicated.replica.RemoteBackupPart#END
       persistence.replicated.peer.Responses#FAILED
       persistence.replicated.ratis.transport.RaftConnections#WRONG_NODE
       """;

@@ -160,6 +160,8 @@ class StoreWiringTest {
 
         Await.until(
             "both are asked", () -> called, all -> all.containsAll(Set.of("exchange", "needed")));
+        // A probe that outlasts the shutdown would write to the directory while JUnit deletes it.
+        store.archive().orElseThrow().probe().toCompletableFuture().join();
       } finally {
         shutdown.run(loops);
       }

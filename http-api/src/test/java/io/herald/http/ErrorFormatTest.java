@@ -83,8 +83,8 @@ class ErrorFormatTest {
   void theFormatDependsOnlyOnThePath(Case route) throws IOException {
     String admin = callers.header("admin");
     boolean isOwn = route.isOwn;
-    expect(route.port.send("DELETE", route.path, NO_BODY, admin), isOwn, "405 METHOD_NOT_ALLOWED");
-    expect(route.port.send("DELETE", route.path, NO_BODY), isOwn, "401 UNAUTHORIZED");
+    expect(route.port.send("PATCH", route.path, NO_BODY, admin), isOwn, "405 METHOD_NOT_ALLOWED");
+    expect(route.port.send("PATCH", route.path, NO_BODY), isOwn, "401 UNAUTHORIZED");
     expect(route.plain.send(route.method, route.path, NO_BODY), isOwn, "403 TLS_REQUIRED");
     if (route.access != Access.OPEN) {
       expect(route.send(""), isOwn, "401 UNAUTHORIZED");

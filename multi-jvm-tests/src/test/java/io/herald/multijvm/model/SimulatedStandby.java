@@ -88,15 +88,9 @@ final class SimulatedStandby {
 
   private void follow() {
     Destination destination = new MemoryStore(visible).open();
-    try (Restore restore = Restore.open(destination, disk.path(), Set.of(), false)) {
+    try (Restore restore = openAtFirstPoint(destination)) {
       for (; ; unchecked.remove()) {
-        if (unchecked.isEmpty()) {
-          copyAdded = new CompletableFuture<>();
-          host.await(copyAdded);
-        }
-        visible.clear();
-        visible.putAll(unchecked.element().objects());
-        List<PointKey> points = destination.points();
+        List<PointKey> points = awaitCopy(destination);
         for (PointKey point : points.stream().filter(each -> !checked.contains(each)).toList()) {
           restore.moveTo(point, Progress.NONE);
           new RestoredPoint(run, disk.path(), restore.point().orElseThrow())
@@ -115,6 +109,25 @@ final class SimulatedStandby {
       finding.addSuppressed(failure);
       run.fail(finding);
     }
+  }
+
+  /** A restore takes its site ID from a point. */
+  private Restore openAtFirstPoint(Destination destination) throws IOException {
+    while (awaitCopy(destination).isEmpty()) {
+      unchecked.remove();
+    }
+    return Restore.open(destination, disk.path(), Set.of(), false);
+  }
+
+  /** Makes the oldest unchecked copy visible, and returns its points. */
+  private List<PointKey> awaitCopy(Destination destination) throws IOException {
+    if (unchecked.isEmpty()) {
+      copyAdded = new CompletableFuture<>();
+      host.await(copyAdded);
+    }
+    visible.clear();
+    visible.putAll(unchecked.element().objects());
+    return destination.points();
   }
 
   private void verify(Destination destination, PointKey oldest, PointKey newest)

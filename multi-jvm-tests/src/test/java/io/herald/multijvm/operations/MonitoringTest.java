@@ -101,7 +101,8 @@ public class MonitoringTest {
       missing.addAll(used);
     }
     metrics.lines().map(line -> line.split("[{ ]", 2)[0]).forEach(missing::remove);
-    missing.removeIf(name -> name.startsWith("herald_backup_")); // see LastBackupTest
+    // These are in LastBackupTest and StandbyTest.
+    missing.removeIf(name -> name.matches("herald_(backup|standby)_.*"));
     // These have samples only if a channel is ordered; see KeyOperationsScenario.
     missing.removeIf(
         name -> name.matches(".*_(keys?|order)(_.*)?") && metrics.contains("# TYPE " + name + " "));

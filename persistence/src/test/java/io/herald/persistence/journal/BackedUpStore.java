@@ -27,6 +27,7 @@ public final class BackedUpStore implements AutoCloseable {
   private static final RecordSerializer SERIALIZER = new RecordSerializer();
 
   final RawStore raw;
+  private long clockMillis;
 
   BackedUpStore(RawStore raw) {
     this.raw = raw;
@@ -147,9 +148,11 @@ public final class BackedUpStore implements AutoCloseable {
     }
 
     public void roll() {
+      long written = ++clockMillis; // distinguishes it from an earlier segment with the same ID
       append(
           manifest(),
-          new ManifestEvent.SegmentSealed(open + 1, 1, open, 0, OffsetIndex.EMPTY, Audiences.NONE));
+          new ManifestEvent.SegmentSealed(
+              open + 1, 1, written, 0, OffsetIndex.EMPTY, Audiences.NONE));
       sealed.add(open++);
       append(manifest(), new ManifestEvent.SegmentOpened(open, open));
     }
