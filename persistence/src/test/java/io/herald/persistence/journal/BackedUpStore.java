@@ -27,7 +27,8 @@ public final class BackedUpStore implements AutoCloseable {
   private static final RecordSerializer SERIALIZER = new RecordSerializer();
 
   final RawStore raw;
-  private long clockMillis;
+  private long
+      clockMillis; // distinguishes a log from an earlier one with the same ID, as on a node
 
   BackedUpStore(RawStore raw) {
     this.raw = raw;
@@ -59,14 +60,18 @@ public final class BackedUpStore implements AutoCloseable {
   }
 
   public void append(String id, byte[] payload) {
-    raw.write(id, raw.highest(id) + 1, payload).join();
+    append(id, 4711, "m", payload);
   }
 
   private void append(String id, ManifestEvent event) {
+    append(id, SERIALIZER.identifier(), SERIALIZER.manifest(event), SERIALIZER.toBinary(event));
+  }
+
+  private void append(String id, int serializer, String type, byte[] bytes) {
     byte[] none = {};
-    var names = new LogRecord.Names(SERIALIZER.manifest(event).getBytes(UTF_8), none, none, none);
-    ByteBuffer[] payload = {ByteBuffer.wrap(SERIALIZER.toBinary(event))};
-    var record = new LogRecord(raw.highest(id) + 1, 1, 0, SERIALIZER.identifier(), names, payload);
+    var names = new LogRecord.Names(type.getBytes(UTF_8), none, none, none);
+    ByteBuffer[] payload = {ByteBuffer.wrap(bytes)};
+    var record = new LogRecord(raw.highest(id) + 1, ++clockMillis, 0, serializer, names, payload);
     raw.store().write(new LogRecord.Batch(id, List.of(List.of(record))), Durability.PROCESS).join();
   }
 
@@ -148,11 +153,10 @@ public final class BackedUpStore implements AutoCloseable {
     }
 
     public void roll() {
-      long written = ++clockMillis; // distinguishes it from an earlier segment with the same ID
       append(
           manifest(),
           new ManifestEvent.SegmentSealed(
-              open + 1, 1, written, 0, OffsetIndex.EMPTY, Audiences.NONE));
+              open + 1, 1, clockMillis, 0, OffsetIndex.EMPTY, Audiences.NONE));
       sealed.add(open++);
       append(manifest(), new ManifestEvent.SegmentOpened(open, open));
     }
