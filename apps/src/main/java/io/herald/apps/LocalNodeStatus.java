@@ -119,13 +119,13 @@ record LocalNodeStatus(
   }
 
   @Override
-  public CompletionStage<Done> freeze() {
-    return site.orElseThrow(this::cannotFreeze).freeze();
+  public CompletionStage<Done> freeze(boolean isSuperseded) {
+    return site.orElseThrow(this::cannotFreeze).freeze(isSuperseded);
   }
 
   @Override
-  public CompletionStage<Done> unfreeze() {
-    return site.orElseThrow(this::cannotFreeze).unfreeze();
+  public CompletionStage<Done> unfreeze(boolean isConfirmed) {
+    return site.orElseThrow(this::cannotFreeze).unfreeze(isConfirmed);
   }
 
   @Override

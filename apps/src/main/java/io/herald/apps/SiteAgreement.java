@@ -8,6 +8,7 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.cluster.membership.SiteState;
 import io.herald.cluster.membership.SiteState.Phase;
 import io.herald.cluster.membership.SiteState.Report;
@@ -111,15 +112,27 @@ final class SiteAgreement {
   // ---- requests
 
   /** See {@link io.herald.http.NodeStatus#freeze}. */
-  synchronized CompletionStage<Done> freeze() {
+  synchronized CompletionStage<Done> freeze(boolean isSuperseded) {
     requireMajority();
-    update(SiteState::freezing);
-    return await("FREEZE_PENDING", "the freeze is not complete yet", this::freezePending, 0);
+    update(isSuperseded ? SiteState::superseding : SiteState::freezing);
+    long supersededStep = state.supersededStep();
+    return await(
+        "FREEZE_PENDING",
+        "the freeze is not complete yet",
+        () -> freezePending().or(() -> unsaved(saved.supersededStep() < supersededStep)),
+        0);
   }
 
   /** See {@link io.herald.http.NodeStatus#unfreeze}. */
-  synchronized CompletionStage<Done> unfreeze() {
+  synchronized CompletionStage<Done> unfreeze(boolean isConfirmed) {
     requireMajority();
+    if (state.hasStandbyTakenOver() && !isConfirmed) {
+      throw new HttpError(
+          409,
+          "CONFIRMATION_REQUIRED",
+          "a standby has been promoted, so both sites would accept publishes and deliver the same messages"
+              + DiscardPolicy.UNCONFIRMED);
+    }
     update(SiteState::unfrozen);
     long step = state.step();
     return await(
@@ -144,11 +157,12 @@ final class SiteAgreement {
     return await(
         "NOT_AVAILABLE",
         "the time of the backup is not stored yet",
-        () ->
-            saved.backup().version() >= version
-                ? Optional.empty()
-                : pending.or(() -> Optional.of("the disk is slow")),
+        () -> unsaved(saved.backup().version() < version),
         0);
+  }
+
+  private Optional<String> unsaved(boolean isUnsaved) {
+    return isUnsaved ? pending.or(() -> Optional.of("the disk is slow")) : Optional.empty();
   }
 
   /** Empty without a majority, because the other nodes may have ended the freeze. */
@@ -175,6 +189,7 @@ final class SiteAgreement {
             began, Math.max(0, NodeClock.millis() - began), state.backup().intervalMillis());
     return new ClusterResponse.Site(
         isOn,
+        state.hasStandbyTakenOver(),
         isOn ? freezePending() : Optional.empty(),
         Optional.of(backup).filter(any -> began > 0));
   }
@@ -280,7 +295,7 @@ final class SiteAgreement {
 
   private static void log(Phase before, Phase now) {
     if (now == Phase.FROZEN && before != now) {
-      LOG.warn("The site is frozen. To resume, run herald cluster unfreeze");
+      LOG.warn("The site is frozen. It rejects publishes and delivers nothing; see herald status");
     } else if (now != Phase.OPEN && before == Phase.OPEN) {
       LOG.warn("Freezing the site: rejecting publishes and waiting for messages in flight");
     } else if (now == Phase.OPEN && before != now) {

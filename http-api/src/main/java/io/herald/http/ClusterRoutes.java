@@ -75,12 +75,19 @@ final class ClusterRoutes {
 
   /** Adds the cluster endpoints, which the lookup port serves. */
   static void addTo(RouteTable routes, NodeStatus node) {
-
     routes
         .addOwn("GET", "/cluster", MONITOR_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
-        .addOwn("POST", "/cluster/freeze", ADMIN_NODE, any -> node.freeze())
-        .addOwn("POST", "/cluster/unfreeze", ADMIN_NODE, any -> node.unfreeze())
+        .addOwn(
+            "POST",
+            "/cluster/freeze",
+            ADMIN_NODE,
+            exchange -> node.freeze(exchange.query().isTrue("superseded")))
+        .addOwn(
+            "POST",
+            "/cluster/unfreeze",
+            ADMIN_NODE,
+            exchange -> node.unfreeze(exchange.query().isTrue("confirm")))
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
         .addOwn("GET", "/cluster/removal", ADMIN_NODE, exchange -> removal(exchange, node))
         .addOwn(

@@ -102,11 +102,16 @@ public interface NodeStatus {
   /**
    * Starts to freeze the site, unless that has been done, and waits a few seconds for the freeze to
    * complete. Throws or fails with an HttpError that says what is pending, or why it cannot start.
+   *
+   * @param isSuperseded whether a standby has been promoted
    */
-  CompletionStage<Done> freeze();
+  CompletionStage<Done> freeze(boolean isSuperseded);
 
-  /** Ends or cancels a freeze on all reachable nodes. Fails like {@link #freeze}. */
-  CompletionStage<Done> unfreeze();
+  /**
+   * Ends or cancels a freeze on all reachable nodes. Fails like {@link #freeze}, and for a
+   * superseded site unless the request is confirmed.
+   */
+  CompletionStage<Done> unfreeze(boolean isConfirmed);
 
   /**
    * The ID of the site's freeze if it is complete, and otherwise empty. If two calls return the

@@ -139,13 +139,13 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public CompletionStage<Done> freeze() {
+  public CompletionStage<Done> freeze(boolean isSuperseded) {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
   @Override
-  public CompletionStage<Done> unfreeze() {
-    return freeze();
+  public CompletionStage<Done> unfreeze(boolean isConfirmed) {
+    return freeze(false);
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.common.text.Printable;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
@@ -84,22 +85,37 @@ public final class ClusterCommand extends CommandGroup {
             + " A site is a replicated cluster, or one node with the embedded store."
       })
   void freeze(@Mixin HttpOptions server) throws NodeException {
-    repeatWhilePending(server.client(), "/cluster/freeze");
+    repeatWhilePending(server.client(), RequestTarget.of("/cluster/freeze"));
     out.println("The site is frozen. To resume, run herald cluster unfreeze.");
   }
 
   @Command(name = "unfreeze", description = "Resume a frozen site, or cancel its freeze.")
-  void unfreeze(@Mixin HttpOptions server) throws NodeException {
-    repeatWhilePending(server.client(), "/cluster/unfreeze");
-    out.println("The site is not frozen.");
+  void unfreeze(
+      @Mixin HttpOptions server,
+      @Option(names = "--yes", description = "Proceed even if a standby has been promoted.")
+          boolean isConfirmed)
+      throws NodeException {
+    try {
+      repeatWhilePending(
+          server.client(), RequestTarget.of("/cluster/unfreeze").with("confirm", isConfirmed));
+    } catch (NodeException failure) {
+      throw failure.needsConfirmation()
+          ? new NodeException(
+              failure
+                  .getMessage()
+                  .replace(
+                      DiscardPolicy.UNCONFIRMED, "; nothing was changed. To proceed, add --yes"))
+          : failure;
+    }
+    out.println("The site accepts publishes and delivers messages.");
   }
 
   /** The node waits a few seconds before it reports what is pending, so this needs no delay. */
-  private void repeatWhilePending(NodeClient client, String path) throws NodeException {
+  private void repeatWhilePending(NodeClient client, RequestTarget target) throws NodeException {
     String shown = "";
     while (true) {
       try {
-        var unused = client.change(RequestTarget.of(path));
+        var unused = client.change(target);
         return;
       } catch (NodeException failure) {
         if (!failure.isPending()) {

@@ -79,7 +79,7 @@ public final class Confirmation {
       warning.add("the unfinished messages could not be counted");
     }
     if (!warning.isEmpty() || (isFinal && !given)) {
-      warning.add(isFinal ? "this cannot be undone" : undo(action, subject, node));
+      warning.add(isFinal ? "this cannot be undone without a backup" : undo(action, subject, node));
     }
     demand(spec, given, action, subject, String.join("; ", warning));
     if (given && !warning.isEmpty()) {

@@ -194,24 +194,24 @@ final class ContinuousBackup {
   }
 
   private boolean fence(PointKey stored) throws IOException {
-    if (stored.isFinal()) {
-      log.print(
-          "a standby has been promoted, and this site is frozen. Its last point ended at "
-              + BackupText.time(stored.endedMillis()));
-      return true;
-    }
-    if (!hasFrozen) {
+    if (!hasFrozen && !stored.isFinal()) {
       log.print("a standby has been promoted; freezing this site");
       hasFrozen = true;
     }
     try {
-      var unused = client.change(RequestTarget.of("/cluster/freeze"));
+      var unused = client.change(RequestTarget.of("/cluster/freeze").with("superseded", true));
     } catch (NodeException failure) {
       if (!failure.isPending()) {
         throw new IOException("cannot freeze the site: " + failure.getMessage(), failure);
       }
+      return false;
     }
-    return false;
+    if (stored.isFinal()) {
+      log.print(
+          "a standby has been promoted, and this site is frozen. Its last point ended at "
+              + BackupText.time(stored.endedMillis()));
+    }
+    return stored.isFinal();
   }
 
   /** Expiry can take minutes, so it must not delay the points. A failed run is retried later. */

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
  */
 public final class Freeze {
   public static final String REJECTION =
-      "the site is frozen; use its standby, or run herald cluster unfreeze";
+      "the site is frozen for a switchover to its standby; see herald status";
 
   /** A writer that stops during a check does not reply, so the check must then be repeated. */
   private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(2);

@@ -8,10 +8,12 @@ import java.util.Optional;
  * its backups. Every node stores a copy and {@linkplain #merge merges} the others' copies into it.
  *
  * @param step counts the changes of the {@link Phase}, so that the higher value is the newer one
+ * @param supersededStep the step at which the site last learned that a standby has been promoted; 0
+ *     if it never has
  */
-public record SiteState(long step, LastBackup backup) {
+public record SiteState(long step, long supersededStep, LastBackup backup) {
   public static final String FILE = "site-state.json";
-  public static final SiteState INITIAL = new SiteState(0, new LastBackup(0, 0, 0));
+  public static final SiteState INITIAL = new SiteState(0, 0, new LastBackup(0, 0, 0));
 
   private static final Phase[] PHASES = Phase.values();
 
@@ -61,6 +63,17 @@ public record SiteState(long step, LastBackup backup) {
     return phase() == Phase.OPEN ? at(step + 1) : this;
   }
 
+  /** Like {@link #freezing}, and records that a standby has been promoted. */
+  public SiteState superseding() {
+    long frozenStep = freezing().step;
+    return hasStandbyTakenOver() ? this : new SiteState(frozenStep, frozenStep, backup);
+  }
+
+  /** Whether a standby was promoted during the current freeze. Unfreezing resets this. */
+  public boolean hasStandbyTakenOver() {
+    return supersededStep > step - step % PHASES.length;
+  }
+
   /** Continues a freeze that is in progress, because all nodes have confirmed this step. */
   public SiteState advanced() {
     boolean isWaiting = phase() == Phase.DRAINING || phase() == Phase.SEALING;
@@ -91,15 +104,19 @@ public record SiteState(long step, LastBackup backup) {
 
   private SiteState withBackup(long beganMillis, long intervalMillis, long nowMillis) {
     long version = Math.max(backup.version + 1, nowMillis);
-    return new SiteState(step, new LastBackup(version, beganMillis, intervalMillis));
+    return new SiteState(
+        step, supersededStep, new LastBackup(version, beganMillis, intervalMillis));
   }
 
   public SiteState merge(SiteState other) {
     boolean isNewer = LastBackup.ORDER.compare(other.backup, backup) > 0;
-    return new SiteState(Math.max(step, other.step), isNewer ? other.backup : backup);
+    return new SiteState(
+        Math.max(step, other.step),
+        Math.max(supersededStep, other.supersededStep),
+        isNewer ? other.backup : backup);
   }
 
   private SiteState at(long next) {
-    return new SiteState(next, backup);
+    return new SiteState(next, supersededStep, backup);
   }
 }

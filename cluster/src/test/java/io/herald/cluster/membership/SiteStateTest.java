@@ -13,6 +13,19 @@ class SiteStateTest {
   }
 
   @Test
+  void aPromotionLastsUntilTheSiteIsUnfrozen() {
+    SiteState frozen = SiteState.INITIAL.freezing().advanced().advanced();
+    assertThat(frozen.hasStandbyTakenOver()).isFalse();
+    assertThat(SiteState.INITIAL.superseding().phase()).isEqualTo(SiteState.Phase.DRAINING);
+
+    SiteState superseded = frozen.merge(SiteState.INITIAL.superseding());
+    assertThat(superseded.hasStandbyTakenOver()).isTrue();
+    assertThat(superseded).isEqualTo(superseded.superseding());
+    assertThat(superseded.unfrozen().merge(superseded).hasStandbyTakenOver()).isFalse();
+    assertThat(superseded.unfrozen().freezing().hasStandbyTakenOver()).isFalse();
+  }
+
+  @Test
   void anUnfreezeOverridesAFreezeThatItsNodeHasNotSeen() {
     SiteState frozen = INITIAL.freezing().advanced().advanced();
     assertThat(frozen.freezing().advanced().phase()).isEqualTo(Phase.FROZEN);

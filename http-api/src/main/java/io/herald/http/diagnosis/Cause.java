@@ -6,7 +6,7 @@ package io.herald.http.diagnosis;
  */
 public enum Cause {
   PARTITION_UNAVAILABLE(
-      "Run herald cluster status, and restart the missing nodes or repair the store."),
+      "Run herald cluster status. Unless the site is frozen, restart the missing nodes or repair the store."),
   TOPIC_PAUSED("To resume, run herald topic unpause TOPIC."),
   PAUSED("To resume, run herald channel unpause CHANNEL."),
   /** The channel stores dead letters until they are redriven. */

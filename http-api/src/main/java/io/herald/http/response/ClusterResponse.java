@@ -56,14 +56,20 @@ public record ClusterResponse(
    * The state of the replicated cluster, or of this node with the embedded store.
    *
    * @param frozen whether a freeze has been started
+   * @param superseded whether the site is frozen because a standby has been promoted
    * @param freezePending what that freeze waits for; empty once it is complete
    * @param backup empty unless backups are in use
    */
   @JsonInclude(JsonInclude.Include.NON_ABSENT)
-  public record Site(boolean frozen, Optional<String> freezePending, Optional<Backup> backup) {
+  public record Site(
+      boolean frozen, boolean superseded, Optional<String> freezePending, Optional<Backup> backup) {
     private List<String> alerts() {
       List<String> alerts = new ArrayList<>();
-      if (frozen) {
+      if (superseded) {
+        alerts.add(
+            "A standby has been promoted, so this site is frozen. Move its clients to the standby, and stop its nodes.");
+        return alerts; // its backup has ended too
+      } else if (frozen) {
         alerts.add(
             freezePending
                     .map(work -> "The site is being frozen, but " + work + ".")

@@ -958,6 +958,8 @@ lookup:
     relayed: true
     summary: Freeze the site for a switchover
     description: A site is a replicated cluster, or one node with the embedded store. It rejects publishes and changes, and stops deliveries and deletions, even after a restart. The response is 200 once no message is in flight and all nodes have stored their progress. If that takes more than 4 seconds, the response is 503 `FREEZE_PENDING` with the reason, and the freeze continues. Repeat the request until it succeeds.
+    query:
+      superseded?: boolean=false A standby has been promoted, so unfreezing needs a confirmation. `herald backup --follow` sets this.
     errors: {409: CANNOT_FREEZE, 503: FREEZE_PENDING NOT_AVAILABLE}
   POST /cluster/unfreeze:
     id: unfreezeSite
@@ -966,7 +968,9 @@ lookup:
     relayed: true
     summary: Resume a frozen site, or cancel its freeze
     description: The response is 200 once all reachable nodes, which must be a majority, have resumed. The others resume when they return.
-    errors: {409: CANNOT_FREEZE, 503: UNFREEZE_PENDING NOT_AVAILABLE}
+    query:
+      confirm?: boolean=false Proceed even if a standby has been promoted.
+    errors: {409: CANNOT_FREEZE CONFIRMATION_REQUIRED, 503: UNFREEZE_PENDING NOT_AVAILABLE}
   POST /cluster/remove:
     id: removeNode
     tag: Cluster
@@ -1770,6 +1774,7 @@ schemas:
   Site:
     fields:
       frozen: boolean Whether a freeze has been started.
+      superseded: boolean Whether the site is frozen because a standby has been promoted.
       freeze_pending?: string What that freeze waits for; absent once it is complete.
       backup?: LastBackup Absent unless backups are in use.
   LastBackup:

@@ -106,6 +106,10 @@ class StandbyTest {
       assertThat(standby.awaitSuccess()).contains("restored the final point");
     }
     backup.awaitSuccess();
+    Await.until(
+        "the old site knows",
+        () ->
+            HeraldTool.result("cluster", "status", server).output().contains("has been promoted"));
     from.killAll(); // earlier than in the guide, to leave the CPU to the other site
 
     to.recover();
@@ -135,6 +139,10 @@ class StandbyTest {
       assertThat(node.http().post("/pub?topic=" + TOPIC, "late").text()).contains("is frozen");
     }
     clients.close();
+    String server = ClusterNode.serverFlag(old.nodes());
+    assertThat(HeraldTool.result("cluster", "unfreeze", server).output())
+        .contains("a standby has been promoted", "add --yes");
+    HeraldTool.run("cluster", "unfreeze", "--yes", server);
     old.killAll();
     recoverStranded(destination, saved);
   }
