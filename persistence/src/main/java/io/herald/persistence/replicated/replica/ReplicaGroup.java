@@ -329,7 +329,14 @@ public final class ReplicaGroup {
    */
   Map<String, Long> confirmed() {
     Map<String, Long> all = new HashMap<>(raft.map(RaftGroup::commitIndexes).orElse(Map.of()));
-    followers().forEach(each -> all.merge(each.disk(), each.matchIndex(), Math::max));
+    RaftState.Configuration configuration = state().configuration();
+    for (RaftGroup.Follower each : followers()) {
+      // The commit index of a disk that is being added can stem from an earlier membership.
+      if (configuration.member(each.disk()).isEmpty()) {
+        all.remove(each.disk());
+      }
+      all.merge(each.disk(), each.matchIndex(), Math::max);
+    }
     return all;
   }
 
