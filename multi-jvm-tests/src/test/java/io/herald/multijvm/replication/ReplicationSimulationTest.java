@@ -70,7 +70,8 @@ class ReplicationSimulationTest {
   @Test
   @Tag("long")
   void fixedSeedsPass() throws Exception {
-    assertReached(output(start(true, "replicas:4+50")), SITUATIONS);
+    assertReached(
+        output(start(true, "replicas:4+50", "replicas:20001", "replicas:20321")), SITUATIONS);
   }
 
   /** Runs its jobs in {@code model.jobs}, as {@code make simulate} does, or else new seeds. */

@@ -361,7 +361,13 @@ final class EventLog {
     writeBack();
     if (context.isReplicated()) { // fsync now, so only the newest file can lose its tail
       try (FileHandles.Lease lease = context.handles().open(active.path())) {
+        if (active.mustBeRewritten()) {
+          restore(active);
+        }
         lease.file().force();
+      } catch (IOException e) {
+        noteFailedFsync(active);
+        throw e;
       }
       context.storage().syncDirectory(directory);
     }
@@ -495,10 +501,7 @@ final class EventLog {
         }
         lease.file().force();
       } catch (IOException e) {
-        if (!file.isDiscarded()) {
-          file.markFsyncFailed();
-          failedFsyncs.incrementAndGet();
-        }
+        noteFailedFsync(file);
         throw e;
       }
       if (!file.isNameDurable()) {
@@ -510,6 +513,13 @@ final class EventLog {
         }
       }
       return end;
+    }
+  }
+
+  private void noteFailedFsync(LogFile file) {
+    if (!file.isDiscarded()) {
+      file.markFsyncFailed();
+      failedFsyncs.incrementAndGet();
     }
   }
 
