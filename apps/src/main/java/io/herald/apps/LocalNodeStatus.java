@@ -115,7 +115,7 @@ record LocalNodeStatus(
   }
 
   private static HttpError noBackups() {
-    return NodeBackups.refusal("Cassandra has its own backups");
+    return NodeBackups.rejection("Cassandra has its own backups");
   }
 
   @Override

@@ -58,12 +58,12 @@ final class NodeBackups implements NodeStatus.Points {
     return () ->
         backups.orElseThrow(
             () ->
-                refusal(
+                rejection(
                     "Cassandra has its own backups and replication: use nodetool snapshot while"
                         + " Herald is stopped, or a second data center"));
   }
 
-  static HttpError refusal(String reason) {
+  static HttpError rejection(String reason) {
     return new HttpError(409, "NO_BACKUP", reason);
   }
 

@@ -134,7 +134,7 @@ final class StandaloneServer {
         shutdown::request,
         shutdown::request,
         () -> {
-          throw NodeBackups.refusal("this node stores nothing");
+          throw NodeBackups.rejection("this node stores nothing");
         },
         Optional::empty,
         () -> settings);

@@ -232,6 +232,12 @@ public final class RestoreCommand implements Callable<Integer> {
               ? "it lacks nothing, unless the original site has been unfrozen since then"
               : "that point is not final: it lacks what the original site has acknowledged since");
     }
+    if (archive != null && archive.segments() > 0) {
+      err.printf(
+          "wrote %s to %s. Start the nodes with that --archive. They copy these objects, which you"
+              + " can delete once herald_archive_pending_bytes is 0 on all of them%n",
+          TextTable.count(archive.segments(), "evicted segment"), archive.location());
+    }
     boolean isIntact = result.damage().isEmpty();
     err.println(dataPath + (isIntact ? " is complete" : " lacks the damaged records above"));
     return isIntact ? 0 : 1;

@@ -224,7 +224,7 @@ final class SimulatedFollower {
     killed.kill();
   }
 
-  /** Checks that it stores a new point without faults of its own. The nodes must have none. */
+  /** Checks that it stores a new point once its faults have ended. The nodes must have none. */
   void awaitPoint() throws Exception {
     long now = run.history.now();
     changesToKill = 0;

@@ -72,7 +72,7 @@ public final class BackedUpStore implements AutoCloseable {
     var names = new LogRecord.Names(type.getBytes(UTF_8), none, none, none);
     ByteBuffer[] payload = {ByteBuffer.wrap(bytes)};
     var record = new LogRecord(raw.highest(id) + 1, ++clockMillis, 0, serializer, names, payload);
-    raw.store().write(new LogRecord.Batch(id, List.of(List.of(record))), Durability.PROCESS).join();
+    raw.write(id, List.of(record)).join();
   }
 
   /** Saves a snapshot of a log that has events, and deletes the older half of them. */

@@ -96,6 +96,10 @@ final class RawStore implements AutoCloseable {
     for (int i = 0; i < payloads.length; i++) {
       records.add(record(from + i, payloads.length - 1 - i, payloads[i]));
     }
+    return write(persistenceId, records);
+  }
+
+  CompletableFuture<Done> write(String persistenceId, List<LogRecord> records) {
     return store.write(new LogRecord.Batch(persistenceId, List.of(records)), durability);
   }
 
