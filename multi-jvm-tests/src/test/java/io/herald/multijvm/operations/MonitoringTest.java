@@ -61,9 +61,11 @@ public class MonitoringTest {
           "herald_leases_lost_total");
   private static final Pattern NAME = Pattern.compile("\\b(herald|jvm|process)_[a-z0-9_]+");
 
-  /** The metrics of pipes, and those that {@link UnconsumedMessagesTest} makes appear. */
+  /**
+   * The metrics of pipes and backups, and those that {@link UnconsumedMessagesTest} makes appear.
+   */
   private static final Pattern OCCASIONAL =
-      Pattern.compile("herald_(certificate|pipe|stuck|recently)_.*");
+      Pattern.compile("herald_(backup|standby|certificate|pipe|stuck|recently)_.*");
 
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 
@@ -101,8 +103,6 @@ public class MonitoringTest {
       missing.addAll(used);
     }
     metrics.lines().map(line -> line.split("[{ ]", 2)[0]).forEach(missing::remove);
-    // These are in LastBackupTest and StandbyTest.
-    missing.removeIf(name -> name.matches("herald_(backup|standby)_.*"));
     // These have samples only if a channel is ordered; see KeyOperationsScenario.
     missing.removeIf(
         name -> name.matches(".*_(keys?|order)(_.*)?") && metrics.contains("# TYPE " + name + " "));
