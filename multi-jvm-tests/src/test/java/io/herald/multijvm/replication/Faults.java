@@ -61,6 +61,7 @@ final class Faults {
 
   private final Set<Moment> targets = EnumSet.noneOf(Moment.class);
   private Harm harm = Harm.NONE;
+  private long twoStoresFailUntil;
   private Machine failing; // null unless the round has DISK_ERRORS
   private Machine alsoFailing; // may be the same machine
   private boolean aimsAtMove;
@@ -183,6 +184,9 @@ final class Faults {
   void aimAt(Moment moment, Machine subject) {
     if (moment == Moment.SUSPECT_TAIL && (harm == Harm.LOST_NODE || harm == Harm.WIPED_DISK)) {
       cluster.operator.mayRecover = true; // this replica votes only if the lost disk responds
+    }
+    if (moment == Moment.SPLIT && cluster.now() < twoStoresFailUntil) {
+      cluster.operator.mayRecover = true; // neither of them starts the new group
     }
     if (moment == Moment.SPLITTING && aimsAtSplit) {
       aimsAtSplit = false;
@@ -476,6 +480,7 @@ final class Faults {
     for (Machine machine : List.of(failing, alsoFailing)) {
       failStore(machine);
     }
+    twoStoresFailUntil = cluster.now() + 15 * SECOND;
     return true;
   }
 
