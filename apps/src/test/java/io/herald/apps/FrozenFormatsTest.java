@@ -80,7 +80,7 @@ class FrozenFormatsTest {
   private static final String EXACT =
       """
       lookup.registry.RegistryPart
-      persistence.backup.Frames$Type
+      persistence.backup.Frames$FrameType
       persistence.replicated.membership.ClusterMap
       persistence.replicated.ratis.transport.RaftConnections$Kind
       """;

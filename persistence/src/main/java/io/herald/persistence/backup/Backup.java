@@ -3,7 +3,7 @@ package io.herald.persistence.backup;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.retry.Backoff;
-import io.herald.persistence.backup.Frames.Type;
+import io.herald.persistence.backup.Frames.FrameType;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
 import java.io.InputStream;
@@ -73,12 +73,12 @@ final class Backup extends InputStream {
     this.source = source;
     this.freeze = freeze;
     this.keep = keep;
-    ByteBuffer first = Frames.chunk(chunks++, frame(Type.SITE, out -> out.writeUTF(site)));
+    ByteBuffer first = Frames.chunk(chunks++, frame(FrameType.SITE, out -> out.writeUTF(site)));
     chunk = ByteBuffer.allocate(Long.BYTES + Integer.BYTES + first.remaining());
     chunk.putLong(Frames.MAGIC).putInt(Frames.VERSION).put(first).flip();
   }
 
-  private static ByteBuffer frame(Type type, Frames.Content content) {
+  private static ByteBuffer frame(FrameType type, Frames.Content content) {
     return ByteBuffer.wrap(Frames.frame(type, content));
   }
 
@@ -110,12 +110,12 @@ final class Backup extends InputStream {
       boolean isRetryable = failure instanceof OutdatedException || source.isRetryable(failure);
       if (!isRetryable || isClosed || lostNanos > RETRY_MAX.toNanos()) {
         phase = Phase.ENDED;
-        return frame(Type.FAILED, out -> out.writeUTF(describe(failure)));
+        return frame(FrameType.FAILED, out -> out.writeUTF(describe(failure)));
       }
       NodeRuntime.current().pause(BACKOFF.delay(retries++).toNanos());
       lostNanos += NodeClock.monotonicNanos() - startNanos;
       phase = Phase.STARTING;
-      return frame(Type.DISCARD, out -> {});
+      return frame(FrameType.DISCARD, out -> {});
     }
   }
 
@@ -136,7 +136,7 @@ final class Backup extends InputStream {
       capture = capture == null ? captures.get() : capture;
       long bytes = capture.begin();
       phase = Phase.SENDING_SEALED;
-      return frame(Type.EXPECT, out -> out.writeLong(bytes));
+      return frame(FrameType.EXPECT, out -> out.writeLong(bytes));
     }
     ByteBuffer page = capture.page();
     if (page.hasRemaining()) {
@@ -148,7 +148,7 @@ final class Backup extends InputStream {
     cut = capture.pin(() -> isClosed);
     isFinal = frozen.isPresent() && frozen.equals(freeze.get());
     phase = Phase.SENDING_PINNED;
-    return frame(Type.EXPECT, out -> out.writeLong(cut.bytes()));
+    return frame(FrameType.EXPECT, out -> out.writeLong(cut.bytes()));
   }
 
   private ByteBuffer end() {
@@ -156,7 +156,7 @@ final class Backup extends InputStream {
     phase = Phase.ENDED;
     keep.accept(id, capture);
     return frame(
-        Type.END,
+        FrameType.END,
         out -> {
           out.writeLong(id);
           out.writeLong(cut.beganMillis());

@@ -1,6 +1,6 @@
 package io.herald.persistence.backup;
 
-import io.herald.persistence.backup.Frames.Type;
+import io.herald.persistence.backup.Frames.FrameType;
 import io.herald.persistence.journal.RecordBlocks;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -49,7 +49,7 @@ public final class BackupStream {
       throw truncated(end);
     }
     DataInputStream first = nextChunk();
-    var unused = Type.read(first);
+    var unused = FrameType.read(first);
     this.site = first.readUTF();
   }
 
@@ -133,7 +133,7 @@ public final class BackupStream {
   }
 
   private Optional<Point> readFrame(DataInputStream frames, PointSink sink) throws IOException {
-    switch (Type.read(frames)) {
+    switch (FrameType.read(frames)) {
       case SITE -> throw damaged(DAMAGED);
       case EXPECT -> total = bytes + frames.readLong();
       case BLOCKS -> {
@@ -164,13 +164,13 @@ public final class BackupStream {
   static void track(ByteBuffer page, Map<String, Position> positions) throws IOException {
     DataInputStream frames = frames(page);
     while (frames.available() > 0) {
-      Type type = Type.read(frames);
-      if (type == Type.BLOCKS) {
+      FrameType type = FrameType.read(frames);
+      if (type == FrameType.BLOCKS) {
         frames.skipNBytes(frames.readInt());
-      } else if (type == Type.PIECE) {
+      } else if (type == FrameType.PIECE) {
         Position end = Piece.read(frames).end();
         positions.put(end.id(), end);
-      } else if (type == Type.DELETED) {
+      } else if (type == FrameType.DELETED) {
         positions.remove(frames.readUTF());
       }
     }

@@ -14,20 +14,20 @@ import java.util.zip.CRC32C;
  * <pre>
  * stream:  magic 8 "HERALDBK" | version 4 | chunk ...
  * chunk:   size 4 | CRC32C of the size and the chunk's number 4 | frames | CRC32C of the frames 4
- * frame:   {@link Type} 1 | its content
+ * frame:   {@link FrameType} 1 | its content
  * </pre>
  */
 final class Frames {
   static final long MAGIC = 0x48455241_4C44424BL;
   static final int VERSION = 1;
 
-  /** The size of the last chunk, which has only the {@link Type#END} frame. */
+  /** The size of the last chunk, which has only the {@link FrameType#END} frame. */
   static final int END_CHUNK_BYTES = 12 + 1 + 3 * Long.BYTES + 1;
 
   private Frames() {}
 
   /** The kinds of frame, stored as their position in this list. Text is in modified UTF-8. */
-  enum Type {
+  enum FrameType {
     /** The first frame: the site ID. */
     SITE,
     /** About this many more bytes of records will follow (8 bytes). */
@@ -45,7 +45,7 @@ final class Frames {
     /** The reason why the stream ends without a point. */
     FAILED;
 
-    static Type read(DataInputStream in) throws IOException {
+    static FrameType read(DataInputStream in) throws IOException {
       int number = in.readUnsignedByte();
       if (number >= values().length) {
         throw new IOException("the backup was written by a later release of Herald");
@@ -69,7 +69,7 @@ final class Frames {
   }
 
   @SuppressWarnings("EnumOrdinal") // frozen-formats.txt fixes the order
-  static byte[] frame(Type type, Content content) {
+  static byte[] frame(FrameType type, Content content) {
     return encode(
         out -> {
           out.writeByte(type.ordinal());

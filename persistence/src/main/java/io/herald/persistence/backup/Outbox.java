@@ -1,7 +1,7 @@
 package io.herald.persistence.backup;
 
 import io.herald.persistence.archive.SegmentArchive;
-import io.herald.persistence.backup.Frames.Type;
+import io.herald.persistence.backup.Frames.FrameType;
 import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.journal.PinnedLog;
@@ -136,7 +136,7 @@ final class Outbox {
 
   private void start(String id, Item item) throws IOException {
     if (item.log().isEmpty() && item.segment().isEmpty()) {
-      page.write(Frames.frame(Type.DELETED, out -> out.writeUTF(id)));
+      page.write(Frames.frame(FrameType.DELETED, out -> out.writeUTF(id)));
       known.remove(id);
       return;
     }
@@ -192,7 +192,7 @@ final class Outbox {
       boolean hasMore = source.read(records);
       byte[] blocks = records.drain();
       if (blocks.length > 0) {
-        page.write(Frames.frame(Type.BLOCKS, out -> out.writeInt(blocks.length)));
+        page.write(Frames.frame(FrameType.BLOCKS, out -> out.writeInt(blocks.length)));
         page.write(blocks);
         pieceBytes += blocks.length;
         bytesRead += RecordBlocks.originalBytes(ByteBuffer.wrap(blocks));
@@ -213,7 +213,7 @@ final class Outbox {
       if (source == log || source.damage().isEmpty() || isStillListed.test(segment.orElseThrow())) {
         endPiece(segment, damage);
       } else if (item.log().isEmpty()) {
-        page.write(Frames.frame(Type.DISCARD, out -> {}));
+        page.write(Frames.frame(FrameType.DISCARD, out -> {}));
       } else {
         throw new Backup.OutdatedException();
       }
@@ -231,7 +231,7 @@ final class Outbox {
               isFirst && log.hasSnapshot(),
               seal != 0 && whole.orElseThrow().allowsCompression(),
               damage);
-      page.write(Frames.frame(Type.PIECE, piece::write));
+      page.write(Frames.frame(FrameType.PIECE, piece::write));
       known.put(id, piece.end());
       after = highest;
       pieceBytes = 0;

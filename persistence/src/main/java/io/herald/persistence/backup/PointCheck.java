@@ -150,13 +150,12 @@ public final class PointCheck implements PointSink {
     }
     boolean isState = LogKind.MANIFEST.has(id) || LogKind.TOPIC.has(id);
     if (isState || readsMessages) {
-      replay(id, records(piece, blocks, isState));
+      replay(id, records(blocks, isState));
     }
   }
 
   /** Verifies the records of a piece, and returns those that a replay needs, if any. */
-  private static List<Stored> records(Piece piece, ByteBuffer blocks, boolean isState)
-      throws IOException {
+  private static List<Stored> records(ByteBuffer blocks, boolean isState) throws IOException {
     List<Stored> needed = new ArrayList<>();
     var reader = new RecordBlocks.Reader(blocks);
     long covered = 0;
