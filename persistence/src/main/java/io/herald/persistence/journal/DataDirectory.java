@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
+import io.herald.common.format.DataFormat;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -35,7 +36,7 @@ import org.slf4j.LoggerFactory;
  *
  * <pre>
  *   DIR/lock                            held by FileChannel.tryLock; contains the owner's PID as text
- *   DIR/format                          the data format version, at most {@value #FORMAT}, as text
+ *   DIR/format                          the format number as text; see {@link DataFormat}
  *   DIR/restoring                       exists during a restore and blocks startup
  *   DIR/restored                        the time and point of the last restore; see {@link RestoreMark}
  *   DIR/clean                           exists after a clean shutdown; see {@link CleanMark}
@@ -48,14 +49,7 @@ import org.slf4j.LoggerFactory;
  * </pre>
  */
 public final class DataDirectory implements AutoCloseable {
-  /**
-   * The data format version. It changes when a release can no longer read the previous release's
-   * data. Adding event types or record components does not change it; see {@link
-   * io.herald.persistence.RecordSerializer}.
-   */
-  static final int FORMAT = 4;
-
-  /** The format version of a directory without compressed files. It can be opened without zstd. */
+  /** The format of a new directory: {@link DataFormat#V4} without compressed files. */
   static final int UNCOMPRESSED_FORMAT = 3;
 
   private static final Logger LOG = LoggerFactory.getLogger(DataDirectory.class);
@@ -287,7 +281,7 @@ public final class DataDirectory implements AutoCloseable {
     // data under names that this release does not know.
     if (format.filter(text -> text.matches("\\d{1,9}")).isPresent()) {
       int number = Integer.parseInt(format.get());
-      if (number != FORMAT && number != UNCOMPRESSED_FORMAT) {
+      if (number < UNCOMPRESSED_FORMAT || number > DataFormat.NEWEST.number()) {
         throw DataDirectoryException.ofAnotherFormat(path, number);
       }
       return used.equals(List.of(FORMAT_FILE));
@@ -358,11 +352,26 @@ public final class DataDirectory implements AutoCloseable {
     if (FileStatus.exists(path.resolve(RESTORING))) {
       throw DataDirectoryException.partlyRestored(path);
     }
-    boolean mayBeCompressed = format(path).equals(Optional.of(Integer.toString(FORMAT)));
-    if (mayBeCompressed && FrameCodec.failure().isPresent()) {
+    boolean isUncompressed = format(path).equals(Optional.of("" + UNCOMPRESSED_FORMAT));
+    if (!isUncompressed && FrameCodec.failure().isPresent() && hasCompressedFile()) {
       // Without the zstd library, every compressed file would be mistaken for a damaged one.
       throw DataDirectoryException.compressed(path, FrameCodec.failure().get());
     }
+  }
+
+  private boolean hasCompressedFile() throws IOException {
+    for (Path log : FileStatus.listIfExists(journal())) {
+      for (Path file : FileStatus.isDirectory(log) ? FileStatus.list(log) : List.<Path>of()) {
+        if (file.toString().endsWith(LogFile.SUFFIX)) {
+          try (Storage.File stored = new Storage.ReadOnlyDisk().open(file)) {
+            if (CompressedFile.open(stored).isPresent()) {
+              return true;
+            }
+          }
+        }
+      }
+    }
+    return false;
   }
 
   /** Makes a new directory and its format file durable. */
@@ -378,13 +387,27 @@ public final class DataDirectory implements AutoCloseable {
     storage.syncDirectory(path);
   }
 
-  /**
-   * Durably upgrades the format to allow compressed files. Overwrites one digit, which is atomic
-   * and needs no disk space.
-   */
-  void allowCompressedFiles(Storage storage) throws IOException {
+  /** The newest format that this directory may contain. Releases that lack it do not open it. */
+  public DataFormat format() throws IOException {
+    return DataFormat.of(formatNumber(), path);
+  }
+
+  private int formatNumber() throws IOException {
+    return Integer.parseInt(
+        format(path).orElseThrow(() -> new NoSuchFileException(formatFile().toString())));
+  }
+
+  /** Durably raises the {@link #format()}, unless it is that high already. */
+  public void allow(DataFormat format) throws IOException {
+    allow(format, new Storage.Disk());
+  }
+
+  /** Overwrites the number in place, which is atomic and needs no disk space. */
+  synchronized void allow(DataFormat format, Storage storage) throws IOException {
+    // The same number is written again, because the last fsync may have failed.
+    int number = Math.max(formatNumber(), format.number());
     try (Storage.File file = storage.open(formatFile())) {
-      file.writeFully(StandardCharsets.US_ASCII.encode(FORMAT + "\n"), 0);
+      file.writeFully(StandardCharsets.US_ASCII.encode(number + "\n"), 0);
       file.force();
     }
   }

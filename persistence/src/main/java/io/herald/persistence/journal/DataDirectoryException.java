@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.common.format.DataFormat;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -60,8 +61,9 @@ public final class DataDirectoryException extends IllegalStateException {
 
   static DataDirectoryException ofAnotherFormat(Path directory, int found) {
     return new DataDirectoryException(
-        ("data directory %s has format %d, but this release reads formats %d and %d:"
+        ("data directory %s has format %d, but this release reads formats %d to %d:"
                 + " start with an empty --data-path, or with the release that wrote it")
-            .formatted(directory, found, DataDirectory.UNCOMPRESSED_FORMAT, DataDirectory.FORMAT));
+            .formatted(
+                directory, found, DataDirectory.UNCOMPRESSED_FORMAT, DataFormat.NEWEST.number()));
   }
 }

@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.DataFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -246,7 +247,7 @@ final class LogCompression {
 
   synchronized void raiseFormat() throws IOException {
     if (!isFormatRaised) {
-      store.dataDirectory().allowCompressedFiles(storage);
+      store.dataDirectory().allow(DataFormat.V4, storage);
       isFormatRaised = true;
     }
   }

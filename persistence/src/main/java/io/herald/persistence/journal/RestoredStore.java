@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.DataFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -97,7 +98,7 @@ public final class RestoredStore implements AutoCloseable {
     Files.deleteIfExists(data.cleanMark());
     Files.deleteIfExists(data.path().resolve(RestoreMark.FILE));
     DISK.syncDirectory(data.path());
-    data.allowCompressedFiles(DISK);
+    data.allow(DataFormat.V4, DISK);
     PrivateDirectory.create(data.journal());
     PrivateDirectory.create(data.snapshots());
     for (String id : LogDirectories.persistenceIds(data.journal())) {

@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.common.format.DataFormat;
 import io.herald.config.Durability;
 import io.herald.testkit.Await;
 import java.io.IOException;
@@ -110,7 +111,7 @@ final class DataDirectoryTest {
             + path
             + " has "
             + found
-            + ", but this release reads formats 3 and 4: start with an empty --data-path, or with the"
+            + ", but this release reads formats 3 to 5: start with an empty --data-path, or with the"
             + " release that wrote it";
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
@@ -131,8 +132,21 @@ final class DataDirectoryTest {
     }
   }
 
+  @Test
+  void theFormatIsRaisedButNeverLowered() throws Exception {
+    Path path = written();
+    try (DataDirectory data = DataDirectory.open(path)) {
+      assertThat(data.format()).isEqualTo(DataFormat.V4);
+      data.allow(DataFormat.V5);
+      data.allow(DataFormat.V4);
+    }
+    try (DataDirectory data = DataDirectory.open(path)) {
+      assertThat(data.format()).isEqualTo(DataFormat.V5);
+    }
+  }
+
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 5})
+  @ValueSource(ints = {1, 2, 6})
   void aDirectoryInAnotherFormatIsRejected(int format) throws Exception {
     Path path = written();
     Files.writeString(path.resolve("format"), format + "\n");
@@ -142,8 +156,8 @@ final class DataDirectoryTest {
 
   @Test
   void aLaterFormatIsNotMistakenForAnEmptyDirectory() throws Exception {
-    Files.writeString(root.resolve("format"), "5\n");
-    assertRejected(root.toRealPath(), "format 5");
+    Files.writeString(root.resolve("format"), "6\n");
+    assertRejected(root.toRealPath(), "format 6");
   }
 
   /** A damaged file may contain part of another file, so the log must not quote it. */
