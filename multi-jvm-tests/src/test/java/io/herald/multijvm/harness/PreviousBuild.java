@@ -26,7 +26,7 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "7dcc019251df8222cce15bd089bd3aa35efc1804";
+  private static final String COMMIT = "f3816871b897cb83bffae317a2e8ede63d2c7889";
 
   private static final List<String> MODULES =
       List.of(
