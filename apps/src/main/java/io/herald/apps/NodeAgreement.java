@@ -7,11 +7,8 @@ import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.Json;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -64,9 +61,7 @@ final class NodeAgreement implements SharedState {
     this.blocking = blocking;
     Path file = configured.node().dataPath().resolve(DataSettings.FILE);
     DataSettings before =
-        FileStatus.exists(file)
-            ? Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class)
-            : DataSettings.NONE;
+        FileStatus.exists(file) ? Json.readFile(file, DataSettings.class) : DataSettings.NONE;
     DataSettings shared = store.agreedSettings().orElse(before);
     state = new DataSettings(shared.version(), shared.agreed(), before.own()).restarted(loaded);
     values = state.inEffect();
@@ -160,8 +155,7 @@ final class NodeAgreement implements SharedState {
     Path directory = configured.node().dataPath();
     try {
       store.agree(latest);
-      PrivateDirectory.replace(directory.resolve(DataSettings.FILE), Json.write(latest));
-      PrivateDirectory.sync(directory);
+      Json.writeFile(directory.resolve(DataSettings.FILE), latest);
       return true;
     } catch (IOException | RuntimeException e) {
       LOG.debug("Cannot store the cluster's settings yet", e);

@@ -20,11 +20,8 @@ import io.herald.config.Endpoint;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.Json;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
@@ -83,9 +80,7 @@ final class SiteAgreement {
 
   private static SiteState read(Path file) throws IOException {
     try {
-      return FileStatus.exists(file)
-          ? Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), SiteState.class)
-          : SiteState.INITIAL;
+      return FileStatus.exists(file) ? Json.readFile(file, SiteState.class) : SiteState.INITIAL;
     } catch (IOException failure) {
       throw new IOException(
           "cannot read " + file + ", which records whether the site is frozen", failure);
@@ -333,8 +328,7 @@ final class SiteAgreement {
         return;
       }
     }
-    PrivateDirectory.replace(file, Json.write(current));
-    PrivateDirectory.sync(file.getParent());
+    Json.writeFile(file, current);
     synchronized (this) {
       saved = current;
     }

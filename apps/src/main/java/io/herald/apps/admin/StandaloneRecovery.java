@@ -19,7 +19,6 @@ import io.herald.persistence.replicated.ratis.RatisLogFiles;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.io.PrintStream;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -127,7 +126,7 @@ public final class StandaloneRecovery {
   private void printSettings() throws IOException {
     Path file = dataPath.resolve(DataSettings.FILE);
     if (FileStatus.exists(file)) {
-      var flags = Json.read(ByteBuffer.wrap(Files.readAllBytes(file)), DataSettings.class).flags();
+      var flags = Json.readFile(file, DataSettings.class).flags();
       if (!flags.isEmpty()) {
         out.println("To keep the settings of its cluster, add " + String.join(" ", flags));
       }

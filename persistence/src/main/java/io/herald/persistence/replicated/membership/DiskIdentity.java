@@ -3,11 +3,8 @@ package io.herald.persistence.replicated.membership;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.HashMap;
@@ -127,13 +124,11 @@ public record DiskIdentity(
   }
 
   public static DiskIdentity read(Path directory) throws IOException {
-    byte[] content = Files.readAllBytes(directory.resolve(FILE));
-    return Json.read(ByteBuffer.wrap(content), DiskIdentity.class);
+    return Json.readFile(directory.resolve(FILE), DiskIdentity.class);
   }
 
   public void write(Path directory) throws IOException {
-    PrivateDirectory.replace(directory.resolve(FILE), Json.write(this));
-    PrivateDirectory.sync(directory);
+    Json.writeFile(directory.resolve(FILE), this);
   }
 
   /** The directory of this node's replica of each group, in group order; it may not exist. */

@@ -9,10 +9,13 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.herald.common.format.FileFormat;
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
+import java.nio.file.Path;
 
 /** The encoding of small records that nodes exchange or store alongside the Raft logs. */
 public final class Json {
@@ -43,6 +46,17 @@ public final class Json {
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);
     }
+  }
+
+  /** Atomically and durably replaces a file with a record and its {@link FileFormat}. */
+  public static void writeFile(Path file, Object record) throws IOException {
+    PrivateDirectory.replace(file, write(FileFormat.withVersion(MAPPER.valueToTree(record))));
+    PrivateDirectory.sync(file.getParent());
+  }
+
+  /** Reads what {@link #writeFile} has stored. Rejects the file of a later release. */
+  public static <T> T readFile(Path file, Class<T> type) throws IOException {
+    return MAPPER.readValue(FileFormat.readJson(file), type);
   }
 
   public static <T> T read(ByteBuffer bytes, Class<T> type) throws IOException {
