@@ -9,6 +9,7 @@ import static io.herald.config.ValueType.TEXT;
 
 import io.herald.protocol.name.ServerAddress;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -325,6 +326,14 @@ public record BrokerSettings(
   /** An upper bound for the stored size of a partition's deduplication keys, in bytes. */
   public int dedupKeysBytesMax() {
     return DEDUP_KEY_BYTES * dedupKeysMax;
+  }
+
+  /**
+   * The longest delay to assume for data that does not record its own. It is at least the default
+   * limit, because the limits may have been lowered since the data was stored.
+   */
+  public Duration assumedDelay() {
+    return Collections.max(List.of(maxDeferTimeout, maxReqTimeout, Duration.ofDays(30)));
   }
 
   /** The TLS handshake timeout: at most 5 s, as in nsqd. */

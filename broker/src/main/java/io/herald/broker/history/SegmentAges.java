@@ -4,6 +4,7 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
+import io.herald.persistence.partition.SegmentTimes;
 import java.util.List;
 import java.util.function.LongPredicate;
 
@@ -57,9 +58,16 @@ public record SegmentAges(
     return newest >= 0 && !isDated(all.get(newest));
   }
 
-  /** When the last of a segment's messages became deliverable, which is when its TTL starts. */
-  public long lastDueMillis(Segment segment) {
+  /**
+   * When the last of a segment's messages became deliverable, which is when its TTL starts.
+   *
+   * @param delayMillisMax the delay to assume if the segment's due times are unknown
+   */
+  public long lastDueMillis(Segment segment, long delayMillisMax) {
     long due = segment.isOpen() ? open.lastDueMillis() : segment.times().lastDueMillis();
+    if (due == SegmentTimes.UNKNOWN_MILLIS) {
+      return writtenMillis(segment) + delayMillisMax;
+    }
     return writtenMillis(segment) + Math.max(0, due - storedMillis(segment));
   }
 

@@ -1038,7 +1038,7 @@ final class PartitionLog {
     SegmentAges ages = ages();
     long upTo = 0;
     for (Segment each : manifest.state().segments()) {
-      if (!ages.hasPassed(ages.lastDueMillis(each), ttlMillis)) {
+      if (!ages.hasPassed(lastDueMillis(ages, each), ttlMillis)) {
         break;
       }
       upTo = each.isOpen() ? tail : each.endOffset();
@@ -1050,7 +1050,11 @@ final class PartitionLog {
   LongStream outlivedMillis(long ttlMillis) {
     SegmentAges ages = ages();
     return manifest.state().segments().stream()
-        .mapToLong(each -> NodeClock.expiryMillis(ages.lastDueMillis(each), ttlMillis));
+        .mapToLong(each -> NodeClock.expiryMillis(lastDueMillis(ages, each), ttlMillis));
+  }
+
+  private long lastDueMillis(SegmentAges ages, Segment segment) {
+    return ages.lastDueMillis(segment, shared.broker().assumedDelay().toMillis());
   }
 
   /** Drops what has expired from memory, and clears the cache of an idle partition. */

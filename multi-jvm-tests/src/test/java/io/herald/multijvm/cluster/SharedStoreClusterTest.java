@@ -396,10 +396,10 @@ class SharedStoreClusterTest {
 
   /** An entry may be buffered briefly before it is stored, and a kill may lose it. */
   private static int storedTimelineEntries(CqlSession session) throws IOException {
-    String manifest = TimelineAppended.class.getSimpleName();
     int count = 0;
     for (Row row : session.execute("SELECT * FROM " + KEYSPACE + ".messages")) {
-      if (manifest.equals(row.getString("ser_manifest"))
+      String manifest = "" + row.getString("ser_manifest");
+      if (RecordSerializer.manifests(TimelineAppended.class).contains(manifest)
           && row.getString("persistence_id").contains("traced")) {
         byte[] bytes = Bytes.getArray(row.getByteBuffer("event"));
         count +=

@@ -1,5 +1,6 @@
 package io.herald.persistence.backup;
 
+import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -22,6 +23,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -31,9 +33,9 @@ import java.util.stream.Stream;
 public final class LocalBackupPart implements BackupPart {
   /** The stored names of the events that remove messages from a partition. */
   private static final Set<String> REMOVALS =
-      Set.of(
-          ManifestEvent.SegmentsCarriedOver.class.getSimpleName(),
-          ManifestEvent.MessagesDropped.class.getSimpleName());
+      Stream.of(ManifestEvent.SegmentsCarriedOver.class, ManifestEvent.MessagesDropped.class)
+          .flatMap(type -> RecordSerializer.manifests(type).stream())
+          .collect(Collectors.toUnmodifiableSet());
 
   private final EmbeddedStore store;
   private final Set<String> topics;

@@ -7,6 +7,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import java.util.List;
+import java.util.stream.IntStream;
 
 /**
  * The durable state of a channel on one partition. Immutable, so that a replay onto {@link
@@ -80,6 +81,13 @@ public record CursorState(
       Counters counters,
       List<DeferredSpan> parked) {
     this(ackFloor, acked, readTo, pending, retired, replayedTo, counters, parked, 0, Seeks.NONE);
+  }
+
+  /** Whether it has due times but no longest delay, as the first layout of format 4 stored it. */
+  public boolean lacksLongestDelay() {
+    return counters.longestDelayMillis() == 0
+        && (!parked.isEmpty()
+            || IntStream.range(0, pending.size()).anyMatch(n -> pending.dueMillis(n) > 0));
   }
 
   public CursorState(

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.serialization.SerializerWithStringManifest;
+import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
 
 /**
@@ -20,5 +21,6 @@ public abstract class GatheringSerializer extends SerializerWithStringManifest {
    * Reads an event from a slice of an array. The array contains only this event and is never
    * modified, so the event may retain it.
    */
-  public abstract Object fromBytes(byte[] array, int offset, int length, String manifest);
+  public abstract Object fromBytes(byte[] array, int offset, int length, String manifest)
+      throws NotSerializableException;
 }

@@ -11,6 +11,7 @@ import akka.serialization.SerializerWithStringManifest;
 import akka.serialization.Serializers;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
+import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -471,7 +472,11 @@ final class LogRecord {
         }
       }
       if (serializer instanceof GatheringSerializer gathering) {
-        return gathering.fromBytes(bytes, 0, bytes.length, manifest);
+        try {
+          return gathering.fromBytes(bytes, 0, bytes.length, manifest);
+        } catch (NotSerializableException e) {
+          throw unreadable(e);
+        }
       }
       if (serializer instanceof SerializerWithStringManifest named) {
         return withSystem(named, bytes, manifest);
@@ -485,11 +490,14 @@ final class LogRecord {
           () -> {
             try {
               return serializer.fromBinary(bytes, manifest);
-            } catch (java.io.NotSerializableException e) {
-              throw new IllegalStateException(
-                  "cannot read an event with manifest [" + manifest + "]", e);
+            } catch (NotSerializableException e) {
+              throw unreadable(e);
             }
           });
+    }
+
+    private static IllegalStateException unreadable(NotSerializableException cause) {
+      return new IllegalStateException(cause.getMessage(), cause);
     }
 
     /** Serializing actor references inside an event requires the address of this system. */

@@ -4,6 +4,7 @@ import io.herald.persistence.journal.GatheringSerializer;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.persistence.serialization.PackedMessages;
+import io.herald.persistence.serialization.UnknownManifest;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
@@ -249,9 +250,6 @@ public record SegmentState(
 
       @Override
       public Object fromBinary(byte[] bytes, String manifest) throws NotSerializableException {
-        if (!manifest.equals(MANIFEST) && !manifest.equals(PACKED)) {
-          throw new NotSerializableException("unknown manifest " + manifest);
-        }
         try {
           return fromBytes(bytes, 0, bytes.length, manifest);
         } catch (IllegalArgumentException
@@ -265,7 +263,11 @@ public record SegmentState(
       }
 
       @Override
-      public Object fromBytes(byte[] array, int offset, int length, String manifest) {
+      public Object fromBytes(byte[] array, int offset, int length, String manifest)
+          throws NotSerializableException {
+        if (!manifest.equals(MANIFEST) && !manifest.equals(PACKED)) {
+          throw UnknownManifest.failure(manifest);
+        }
         ByteBuffer in = ByteBuffer.wrap(array, offset, length);
         long baseOffset = in.getLong();
         int count = in.getInt();

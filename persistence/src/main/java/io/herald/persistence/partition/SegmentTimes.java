@@ -14,6 +14,12 @@ public record SegmentTimes(
     long writtenMillis, long lastDueMillis, long discardedMillis, long compactedMillis) {
   public static final SegmentTimes NONE = new SegmentTimes(0, 0, 0, 0);
 
+  /**
+   * Stands for a time that the first layout of format 4 did not store. It is in the year 9999, so
+   * nothing looks expired because of it, and sums with it do not overflow.
+   */
+  public static final long UNKNOWN_MILLIS = 253_402_300_799_999L;
+
   public SegmentTimes sealed(long written, long lastDue) {
     return new SegmentTimes(written, lastDue, discardedMillis, compactedMillis);
   }

@@ -94,6 +94,13 @@ public record Codec<T>(
       this.bytes = bytes;
     }
 
+    /** A reader at the same position, for looking ahead. */
+    public VarintReader copy() {
+      var copy = new VarintReader(bytes);
+      copy.position = position;
+      return copy;
+    }
+
     public long unsigned() {
       long value = read();
       if (value < 0) {

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.serialization.GoldenFile;
 import io.herald.protocol.message.DedupKey;
@@ -143,7 +144,7 @@ class MessagesSerializerTest {
   }
 
   @Test
-  void anEventIsReadInPlaceFromALargerArray() {
+  void anEventIsReadInPlaceFromALargerArray() throws NotSerializableException {
     byte[] bytes = serializer.toBinary(new MessagesAppended(batch()));
     byte[] larger = new byte[bytes.length + 50];
     System.arraycopy(bytes, 0, larger, 13, bytes.length);
@@ -167,6 +168,8 @@ class MessagesSerializerTest {
   @Test
   void akkaFindsTheSerializerAndAnotherReleaseIsRejected() {
     GoldenFile.checkBinding(serializer, List.of(new MessagesAppended(batch())));
+    assertThatThrownBy(() -> serializer.fromBytes(new byte[20], 0, 20, "MessagesAppended@6"))
+        .hasCauseInstanceOf(LaterFormatException.class);
     assertThatThrownBy(() -> serializer.fromBinary(new byte[20], "MessagesAppended:2"))
         .isInstanceOf(NotSerializableException.class);
   }

@@ -1,5 +1,10 @@
 package io.herald.persistence.serialization;
 
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.RecordSerializer;
 import java.io.IOException;
 import java.util.Map;
@@ -40,6 +45,19 @@ public abstract class GoldenFilesTest {
   @MethodSource("files")
   protected void theEncodingMatchesTheGoldenFiles(String file) throws IOException {
     GoldenFile.check(serializer, directory, file, samples.get(file));
+  }
+
+  @ParameterizedTest
+  @MethodSource("files")
+  protected void aRecordNamesItsFormatAndALaterOneIsRejected(String file) throws IOException {
+    byte[] golden = GoldenFile.bytes(directory, file);
+    assertThat(new RecordSerializer(() -> DataFormat.V5).manifest(samples.get(file)))
+        .isEqualTo(file + "@5");
+    assertThat(serializer.fromBinary(golden, file + "@5")).isEqualTo(samples.get(file));
+    String later = file + "@" + (DataFormat.NEWEST.number() + 1);
+    assertThatThrownBy(() -> serializer.fromBinary(golden, later))
+        .hasMessageContainingAll(later, "later release")
+        .hasCauseInstanceOf(LaterFormatException.class);
   }
 
   @ParameterizedTest

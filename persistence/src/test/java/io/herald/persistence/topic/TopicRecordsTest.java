@@ -71,7 +71,7 @@ class TopicRecordsTest extends GoldenFilesTest {
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> serializer.fromBinary(new byte[] {1}, "TopicSold"))
         .isInstanceOf(NotSerializableException.class)
-        .hasMessage("cannot read TopicSold: this release does not support the record type");
+        .hasMessageContainingAll("TopicSold", "later release");
   }
 
   @Test

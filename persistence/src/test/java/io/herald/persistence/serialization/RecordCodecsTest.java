@@ -1,9 +1,8 @@
-package io.herald.persistence;
+package io.herald.persistence.serialization;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.persistence.RecordSerializer.RecordCodecs;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import java.time.Instant;
