@@ -38,8 +38,11 @@ public record MetricsSample(long end, int seconds, boolean isComplete, byte[] da
     return hash;
   }
 
+  /** The first builds of 1.0 stored integers. As floats they lie below 1, where no count does. */
   static long readCount(ByteBuffer data) {
-    return (long) data.getFloat();
+    int bits = data.getInt();
+    float count = Float.intBitsToFloat(bits);
+    return count > 0 && count < 1 ? bits : (long) count;
   }
 
   /** A copy of this sample with only its {@code namesMax} most active entries. */

@@ -16,6 +16,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -212,6 +213,15 @@ class WrongClockTest {
     world.expectAppended(world.append(NodeClock.millis() + LONG, List.of("deferred")));
     restart(Duration.ZERO); // the clock is still not trusted
     assertOnlyNewMessagesAreDelivered();
+  }
+
+  @Test
+  void aFileWithOnlyTheTrustedTimeRevealsAClockThatWasSetBack() throws Exception {
+    long saved = NodeClock.nanos();
+    Files.write(clockFile, ByteBuffer.allocate(2 * Long.BYTES).putLong(saved).array());
+    clock.error(Duration.ofDays(-30));
+    clock.restart(clockFile);
+    assertThat(NodeClock.nanos()).isGreaterThanOrEqualTo(saved);
   }
 
   private TestConsumer assertOnlyNewMessagesAreDelivered() {

@@ -9,6 +9,7 @@ import io.herald.broker.stats.MetricsHistory.Span;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -68,6 +69,19 @@ class MetricsHistoryTest {
     assertThat(node.published().subList(357, 360)).containsExactly(7.0, null, 2.0);
     assertThat(node.finished()).endsWith(0.25);
     assertThat(node.unfinished()).endsWith(7L);
+  }
+
+  @Test
+  void countsThatWereStoredAsIntegersKeepTheirValues() {
+    var entry = ByteBuffer.allocate(MetricsSample.NAME_BYTES).putLong(MetricsSample.key("t", ""));
+    entry.putInt(10).putInt(0).putInt(1_000_000_000);
+    MetricsHistory history = MetricsHistory.open(directory);
+    history.add(new MetricsSample(NOON, 10, true, entry.array()));
+
+    Series topic = last(history, Span.HOUR, TOPIC);
+    assertThat(topic.published()).endsWith(1.0);
+    assertThat(topic.finished()).endsWith(0.0);
+    assertThat(topic.unfinished()).endsWith(1_000_000_000L);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.herald.cluster.runtime;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.common.format.FileFormat;
 import io.herald.common.text.GoDuration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -186,11 +187,13 @@ public final class NodeClock {
   public static void resume(Path file, Consumer<String> warnings) {
     node.warnings = warnings;
     try {
-      ByteBuffer saved = ByteBuffer.wrap(Files.readAllBytes(file));
-      if (saved.remaining() == FILE_BYTES && saved.getLong(0) > 0) {
+      ByteBuffer saved = ByteBuffer.wrap(FileFormat.read(file));
+      // The first builds of 1.0 stored only the trusted time.
+      boolean isComplete = saved.remaining() == FILE_BYTES || saved.remaining() == FILE_BYTES / 2;
+      if (isComplete && saved.getLong(0) > 0) {
+        Saved trusted = new Saved(saved.getLong(), saved.getLong());
         node.resume(
-            new Saved(saved.getLong(), saved.getLong()),
-            new Saved(saved.getLong(), saved.getLong()));
+            trusted, saved.hasRemaining() ? new Saved(saved.getLong(), saved.getLong()) : trusted);
       }
     } catch (IOException missing) {
       // Without a stored time, the clock counts as reliable only since this startup.
