@@ -1,8 +1,8 @@
 package io.herald.config;
 
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.net.DatagramSocket;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -40,7 +40,7 @@ record OwnAddress(List<Endpoint> seeds, int port, Path dataPath) {
   private Optional<Endpoint> recorded() {
     try {
       return RECORDED
-          .matcher(Files.readString(dataPath.resolve(NodeSettings.ADDRESS_FILE)))
+          .matcher(FileFormat.readString(dataPath.resolve(NodeSettings.ADDRESS_FILE)))
           .results()
           .findFirst()
           .map(found -> Endpoint.parse(found.group(1)))

@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -132,7 +133,7 @@ public final class MetricsHistory {
     String id = RandomName.of("");
     try {
       PrivateDirectory.create(directory);
-      String known = FileStatus.exists(file) ? Files.readString(file).strip() : "";
+      String known = FileStatus.exists(file) ? FileFormat.readString(file).strip() : "";
       if (ID.matcher(known).matches()) {
         return new MetricsHistory(directory, known);
       }
@@ -287,7 +288,7 @@ public final class MetricsHistory {
 
   /** Reads a file's samples up to the first torn or corrupt one. */
   private static void read(Path file, Consumer<MetricsSample> reader) throws IOException {
-    byte[] bytes = Files.readAllBytes(file);
+    byte[] bytes = FileFormat.read(file);
     ByteBuffer in = ByteBuffer.wrap(bytes);
     while (in.remaining() >= HEADER_BYTES) {
       int begin = in.position();

@@ -1,6 +1,7 @@
 package io.herald.cluster.lease;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,7 +60,7 @@ public final class SessionFile {
       if (!FileStatus.exists(file)) {
         return Optional.empty();
       }
-      List<String> lines = Files.readAllLines(file);
+      List<String> lines = FileFormat.readString(file).lines().toList();
       boolean isOriginal = lines.size() == 2 && lines.get(1).equals(identity());
       return isOriginal ? Optional.of(lines.get(0)) : Optional.empty();
     } catch (IOException e) {

@@ -3,6 +3,7 @@ package io.herald.cluster.membership;
 import io.herald.cluster.membership.ClusterView.NodeProfile;
 import io.herald.cluster.node.NodeId;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.NodeSettings;
 import java.io.IOException;
@@ -42,7 +43,7 @@ final class KnownMembers {
   static Map<Endpoint, NodeProfile> read(Path directory) {
     try {
       Map<Endpoint, NodeProfile> members = new LinkedHashMap<>();
-      for (String line : Files.readAllLines(directory.resolve(FILE))) {
+      for (String line : FileFormat.readString(directory.resolve(FILE)).lines().toList()) {
         String[] words = line.split(" ", 2);
         members.put(
             Endpoint.parse(words[0]), NodeProfile.fromJson(words.length < 2 ? "" : words[1]));
@@ -67,7 +68,7 @@ final class KnownMembers {
     Path file = directory.resolve(NodeSettings.ADDRESS_FILE);
     try {
       String[] before =
-          (FileStatus.exists(file) ? Files.readString(file).strip() : "").split("#", 2);
+          (FileStatus.exists(file) ? FileFormat.readString(file).strip() : "").split("#", 2);
       Files.writeString(file, self + "\n");
       return before[0].isEmpty() || before[0].equals(self.address())
           ? Optional.empty()

@@ -1,6 +1,7 @@
 package io.herald.common.format;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
@@ -8,6 +9,7 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -37,6 +39,11 @@ public final class FileFormat {
    */
   public static byte[] read(Path file) throws IOException {
     return content(file, Files.readAllBytes(file));
+  }
+
+  /** Like {@link #read}, but decodes the content as {@link Files#readString(Path)} does. */
+  public static String readString(Path file) throws IOException {
+    return UTF_8.newDecoder().decode(ByteBuffer.wrap(read(file))).toString();
   }
 
   /** Checks the version of a text or binary file, and reads only its start. */

@@ -6,6 +6,7 @@ import akka.Done;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -133,7 +134,7 @@ public final class ArchiveOwner {
   }
 
   private static String read(Path file) throws IOException {
-    return FileStatus.exists(file) ? new String(Files.readAllBytes(file), UTF_8) : "";
+    return FileStatus.exists(file) ? new String(FileFormat.read(file), UTF_8) : "";
   }
 
   String id() {

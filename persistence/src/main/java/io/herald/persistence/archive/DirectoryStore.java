@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.EOFException;
@@ -278,7 +279,7 @@ final class DirectoryStore implements ObjectStore {
 
   private synchronized String recorded() throws IOException {
     if (recorded == null) {
-      recorded = FileStatus.exists(seen) ? Files.readString(seen) : "";
+      recorded = FileStatus.exists(seen) ? FileFormat.readString(seen) : "";
     }
     return recorded;
   }

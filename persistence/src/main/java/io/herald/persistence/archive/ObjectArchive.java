@@ -9,6 +9,7 @@ import akka.stream.javadsl.Source;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.file.IoCallable;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.ArchiveOwner.CopyListener;
@@ -352,6 +353,9 @@ public final class ObjectArchive implements SegmentArchive {
     } catch (LogBundleReader.CorruptException e) {
       shared.indexes().forget(key); // the operator may replace the corrupt object
       throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
+    } catch (LaterFormatException e) {
+      shared.indexes().forget(key);
+      throw e; // counts as unavailable, so the object is neither replaced nor given up
     } catch (IOException e) {
       if (reader.first().isClosed()) {
         return Optional.empty(); // the stream was canceled; the store has not failed

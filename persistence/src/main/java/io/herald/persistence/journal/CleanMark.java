@@ -1,9 +1,9 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -32,7 +32,9 @@ record CleanMark(Set<String> clean, Map<String, Long> highest) {
     if (!FileStatus.exists(file)) {
       return new CleanMark(clean, highest);
     }
-    for (String line : Files.readAllLines(file, StandardCharsets.ISO_8859_1)) { // accepts any byte
+    String text =
+        new String(FileFormat.read(file), StandardCharsets.ISO_8859_1); // accepts any byte
+    for (String line : text.lines().toList()) {
       int space = line.indexOf(' ');
       Optional<String> id = EscapedName.unescape(line.substring(space + 1));
       if (id.isEmpty() || !line.matches("\\d{1,18}\\?? .*")) {

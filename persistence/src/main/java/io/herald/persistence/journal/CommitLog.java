@@ -718,13 +718,12 @@ final class CommitLog {
     /** The first group number in the file header, or 0 if the header is not intact. */
     private static long readFirstGroup(Storage.File file) throws IOException {
       var header = ByteBuffer.allocate(HEADER_BYTES);
-      if (file.readFully(header, 0) < HEADER_BYTES
-          || header.getLong(0) != CommitFile.MAGIC
-          || header.getInt(8) != CommitFile.VERSION
-          || header.getInt(CHECKED_BYTES) != checksum(header)) {
+      if (file.readFully(header, 0) < HEADER_BYTES || header.getLong(0) != CommitFile.MAGIC) {
         return 0;
       }
-      return header.getLong(16);
+      boolean isIntact = header.getInt(CHECKED_BYTES) == checksum(header);
+      VersionField.check(file, header.getInt(8), CommitFile.VERSION, isIntact);
+      return isIntact && header.getInt(8) == CommitFile.VERSION ? header.getLong(16) : 0;
     }
 
     long firstGroup() {

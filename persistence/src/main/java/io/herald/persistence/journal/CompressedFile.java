@@ -236,6 +236,11 @@ final class CompressedFile implements Storage.File {
     stored.close();
   }
 
+  @Override
+  public String toString() {
+    return stored.toString();
+  }
+
   /**
    * Describes the whole file.
    *
@@ -273,13 +278,13 @@ final class CompressedFile implements Storage.File {
     /** Returns null if there is no intact summary at the position. */
     private static Summary read(Storage.File file, long position) throws IOException {
       var source = ByteBuffer.allocate(BYTES);
-      if (file.readFully(source, position) < BYTES
-          || source.getLong(0) != MAGIC
-          || source.getInt(48) != checksum(source, 0, BYTES)) {
+      if (file.readFully(source, position) < BYTES || source.getLong(0) != MAGIC) {
         return null;
       }
-      if (source.getInt(8) != VERSION) {
-        throw new IOException("a log file was compressed by a later release of Herald");
+      boolean isIntact = source.getInt(48) == checksum(source, 0, BYTES);
+      VersionField.check(file, source.getInt(8), VERSION, isIntact);
+      if (!isIntact || source.getInt(8) != VERSION) {
+        return null;
       }
       return new Summary(
           source.getInt(12),

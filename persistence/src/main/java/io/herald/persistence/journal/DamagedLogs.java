@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.Incident;
+import io.herald.common.format.LaterFormatException;
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
 import java.util.Collection;
@@ -34,6 +35,12 @@ final class DamagedLogs {
   /** The logs from a backup that have not been opened yet. No Raft log has their events. */
   private final Set<String> restored = ConcurrentHashMap.newKeySet();
 
+  /**
+   * The logs with a file of a later release. They miss changes, so they count as damaged, but they
+   * are neither replaced nor accepted.
+   */
+  private final Map<String, LaterFormatException> later = new ConcurrentHashMap<>();
+
   DamagedLogs(boolean isReplicated) {
     this.isReplicated = isReplicated;
   }
@@ -49,6 +56,9 @@ final class DamagedLogs {
 
   /** Records an I/O error. */
   void add(String persistenceId, long sequenceNr, Throwable cause) {
+    if (isReplicated) {
+      LaterFormatException.in(cause).ifPresent(found -> later.put(persistenceId, found));
+    }
     if (!(cause instanceof ClosedChannelException)) { // that only means the store is closing
       add(persistenceId, sequenceNr, FileErrors.describe(cause), false);
     }
@@ -69,7 +79,9 @@ final class DamagedLogs {
 
   void report(String persistenceId) {
     String what = unreported.remove(persistenceId);
-    if (what != null) {
+    if (what != null && isLater(persistenceId)) {
+      LOG.error("This node cannot use its replica of {}: {}", persistenceId, what);
+    } else if (what != null) {
       Incident.DISK_DAMAGE.report();
       LOG.error(
           "This node's replica of {} is damaged: {}; copying it from another node",
@@ -113,8 +125,21 @@ final class DamagedLogs {
     return isReplicated && !restored.contains(persistenceId);
   }
 
+  boolean isLater(String persistenceId) {
+    return later.containsKey(persistenceId);
+  }
+
+  /** Fails if a log is known to have a file of a later release. */
+  void checkFormat(String persistenceId) throws IOException {
+    LaterFormatException found = later.get(persistenceId);
+    if (found != null) {
+      throw new IOException(found.getMessage(), found);
+    }
+  }
+
   /** Fails if a log must not be read. */
   void check(String persistenceId) throws IOException {
+    checkFormat(persistenceId);
     if (contains(persistenceId)) {
       throw new IOException(
           "this node's replica of " + persistenceId + " is damaged; copying it from another node");
@@ -123,6 +148,7 @@ final class DamagedLogs {
 
   void remove(String persistenceId) {
     unreported.remove(persistenceId);
+    later.remove(persistenceId);
     highest.remove(persistenceId);
     incomplete.remove(persistenceId);
     obsolete.remove(persistenceId);

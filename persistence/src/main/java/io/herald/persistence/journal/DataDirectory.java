@@ -4,6 +4,7 @@ import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -171,6 +172,7 @@ public final class DataDirectory implements AutoCloseable {
 
   private DataDirectory hold(Check check) throws IOException {
     try {
+      checkVersions();
       check.run(this);
     } catch (IOException | RuntimeException rejected) {
       unlock();
@@ -281,8 +283,13 @@ public final class DataDirectory implements AutoCloseable {
     // data under names that this release does not know.
     if (format.filter(text -> text.matches("\\d{1,9}")).isPresent()) {
       int number = Integer.parseInt(format.get());
-      if (number < UNCOMPRESSED_FORMAT || number > DataFormat.NEWEST.number()) {
+      if (number < UNCOMPRESSED_FORMAT) {
         throw DataDirectoryException.ofAnotherFormat(path, number);
+      }
+      try {
+        var unused = DataFormat.of(number, "data directory " + path);
+      } catch (LaterFormatException later) {
+        throw DataDirectoryException.of(later);
       }
       return used.equals(List.of(FORMAT_FILE));
     }
@@ -327,6 +334,14 @@ public final class DataDirectory implements AutoCloseable {
     return status(file).filter(found -> found.isRegularFile() && found.size() < 16).isPresent()
         ? Optional.of(Files.readString(file, StandardCharsets.ISO_8859_1).strip())
         : Optional.empty();
+  }
+
+  private void checkVersions() {
+    try {
+      StartupFormatCheck.run(path, NAMES.stream().filter(name -> !name.equals(LOCK)));
+    } catch (LaterFormatException later) {
+      throw DataDirectoryException.of(later);
+    }
   }
 
   private void checkLevels() throws IOException {

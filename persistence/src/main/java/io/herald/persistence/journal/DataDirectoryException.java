@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -57,6 +58,12 @@ public final class DataDirectoryException extends IllegalStateException {
         link
             + " is a symbolic link, through which Herald could overwrite or delete files outside"
             + " its data directory. Move the files back, or choose another --data-path");
+  }
+
+  static DataDirectoryException of(LaterFormatException later) {
+    var failure = new DataDirectoryException(later.getMessage());
+    failure.initCause(later);
+    return failure;
   }
 
   static DataDirectoryException ofAnotherFormat(Path directory, int found) {

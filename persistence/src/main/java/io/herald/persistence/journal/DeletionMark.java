@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
@@ -32,6 +33,7 @@ final class DeletionMark {
     } catch (NoSuchFileException e) {
       return 0;
     }
+    var unused = FileFormat.content(directory.resolve(FILE), bytes.array());
     if (bytes.getLong(0) != MAGIC || bytes.getInt(16) != checksum(bytes)) {
       return DAMAGED;
     }

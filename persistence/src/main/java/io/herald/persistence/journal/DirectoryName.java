@@ -4,8 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,7 +32,7 @@ public final class DirectoryName {
     String name = RandomName.of("");
     try {
       if (FileStatus.exists(file)) {
-        name = Files.readString(file, ISO_8859_1);
+        name = new String(FileFormat.read(file), ISO_8859_1);
       } else {
         PrivateDirectory.replace(file, name.getBytes(ISO_8859_1));
         PrivateDirectory.sync(dataDirectory);

@@ -336,6 +336,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     damaged.check(persistenceId);
   }
 
+  /** Whether a replica's log has a file of a later release, and so must not be repaired. */
+  public boolean hasLaterFormat(String persistenceId) {
+    return damaged.isLater(persistenceId);
+  }
+
+  /** Fails with the reason if {@link #hasLaterFormat} is true. */
+  public void checkFormat(String persistenceId) throws IOException {
+    damaged.checkFormat(persistenceId);
+  }
+
   /** Allows reading a damaged log, because no node has a better replica. */
   public void accept(String persistenceId) {
     log.error(
@@ -652,11 +662,20 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                 (events, unreadable) -> {
                   Optional<EventLog> readable = Optional.ofNullable(events);
                   if (isReplaced) {
+                    requireKnownFormat(persistenceId);
                     readable.ifPresent(EventLog::markReplaced);
                   }
                   return remove(persistenceId, readable, isReplaced);
                 },
                 executor));
+  }
+
+  private void requireKnownFormat(String persistenceId) {
+    try {
+      checkFormat(persistenceId);
+    } catch (IOException later) {
+      throw new CompletionException(later);
+    }
   }
 
   void discard(Path temporary) {

@@ -1,9 +1,9 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -56,7 +56,15 @@ final class EscapedName {
     if (!FileStatus.exists(idFile)) {
       return Optional.empty();
     }
-    return unescape(Files.readString(idFile, StandardCharsets.US_ASCII));
+    return unescape(FileFormat.readString(idFile));
+  }
+
+  /** Rejects a directory whose {@value #ID_FILE} file is from a later release. */
+  static void checkVersion(Path directory) throws IOException {
+    Path idFile = directory.resolve(ID_FILE);
+    if (isAbbreviated(directory.getFileName().toString()) && FileStatus.exists(idFile)) {
+      FileFormat.check(idFile);
+    }
   }
 
   static String escape(String persistenceId) {

@@ -22,6 +22,9 @@ public final class LogBundleReader {
   /** How far this reader may seek backward in its source: the size of one compressed frame. */
   public static final int REREAD_BYTES = FrameCodec.STORED_BYTES_MAX;
 
+  /** The subject of error messages, to which the caller adds the key. */
+  private static final String OBJECT = "the object";
+
   private static final int CHUNK_BYTES = 192 * 1024;
 
   /** A sanity limit on the number of log files in one object. A 1 GiB segment has only 17. */
@@ -190,7 +193,11 @@ public final class LogBundleReader {
   private ByteBuffer readTable() throws IOException {
     ByteBuffer trailer = readEnd(TRAILER_BYTES);
     int parts = trailer.getInt(0);
-    if (trailer.getLong(8) != LogBundle.MAGIC || parts < 0 || parts > PARTS_MAX) {
+    if (trailer.getLong(8) != LogBundle.MAGIC) {
+      throw corruptIndex();
+    }
+    VersionField.check(OBJECT, trailer.getInt(4), LogBundle.VERSION, false);
+    if (parts < 0 || parts > PARTS_MAX) {
       throw corruptIndex();
     }
     ByteBuffer entries = readEnd(parts * ENTRY_BYTES + TRAILER_BYTES);
@@ -198,9 +205,7 @@ public final class LogBundleReader {
     if (entries.getInt(checked) != LogRecord.crc32c(entries.slice(0, checked))) {
       throw corruptIndex();
     }
-    if (trailer.getInt(4) != LogBundle.VERSION) {
-      throw new CorruptException("the object was written by a later release of Herald", null);
-    }
+    VersionField.check(OBJECT, trailer.getInt(4), LogBundle.VERSION, true);
     return entries.limit(parts * ENTRY_BYTES);
   }
 
@@ -321,5 +326,10 @@ public final class LogBundleReader {
 
     @Override
     public void close() {}
+
+    @Override
+    public String toString() {
+      return OBJECT;
+    }
   }
 }

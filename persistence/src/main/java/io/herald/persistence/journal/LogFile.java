@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
@@ -109,11 +110,13 @@ final class LogFile {
   /** The random ID (incarnation) in a log file's header; empty if the header is invalid. */
   static OptionalInt incarnationOf(Storage.File file) throws IOException {
     var header = ByteBuffer.allocate(HEADER_BYTES);
-    boolean isIntact =
-        file.readFully(header, 0) == HEADER_BYTES
-            && header.getLong(0) == MAGIC
-            && header.getInt(8) == VERSION;
-    return isIntact ? OptionalInt.of(header.getInt(INCARNATION_AT)) : OptionalInt.empty();
+    if (file.readFully(header, 0) < HEADER_BYTES || header.getLong(0) != MAGIC) {
+      return OptionalInt.empty();
+    }
+    VersionField.check(file, header.getInt(8), VERSION, false);
+    return header.getInt(8) == VERSION
+        ? OptionalInt.of(header.getInt(INCARNATION_AT))
+        : OptionalInt.empty();
   }
 
   /** Distinguishes this file from an earlier, purged file with the same name. */
@@ -422,6 +425,7 @@ final class LogFile {
       }
       bytes.flip();
       if (bytes.remaining() < HEADER_BYTES || bytes.getLong() != MAGIC) {
+        var unused = FileFormat.content(sidecar, bytes.array());
         return false;
       }
       size = 0;

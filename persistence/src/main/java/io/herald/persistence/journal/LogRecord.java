@@ -9,6 +9,7 @@ import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
 import akka.serialization.SerializerWithStringManifest;
 import akka.serialization.Serializers;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
 import java.io.NotSerializableException;
@@ -302,6 +303,30 @@ final class LogRecord {
               source.getInt(at + 40),
               source.getInt(at + 44));
       return header.isPlausible() ? header : null;
+    }
+
+    /** Like {@link #decode}, but rejects an intact header with a later version. */
+    static Header read(Object file, ByteBuffer source, int at, long salt)
+        throws LaterFormatException {
+      Header header = decode(source, at, salt);
+      if (header == null
+          && source.getInt(at) == MAGIC
+          && source.getInt(at + CHECKED_BYTES) == checksum(source, at, salt)) {
+        LaterFormatException.check("a record in " + file, versionOf(source, at), VERSION);
+      }
+      return header;
+    }
+
+    /** Rejects a file that starts with a later record, even if its checksum has moved. */
+    static void checkFirst(Storage.File file) throws IOException {
+      var start = ByteBuffer.allocate(Integer.BYTES + 1);
+      if (file.readFully(start, 0) == start.capacity() && start.getInt(0) == MAGIC) {
+        VersionField.check(file, versionOf(start, 0), VERSION, false);
+      }
+    }
+
+    private static int versionOf(ByteBuffer source, int at) {
+      return Byte.toUnsignedInt(source.get(at + 4));
     }
 
     /** True if the body at an absolute index in the source matches its checksum. */

@@ -41,6 +41,7 @@ record LogRecovery(
 
   private EventLog open(long expected) throws IOException {
     boolean hasDirectory = hasDirectory();
+    EscapedName.checkVersion(directory); // the first fsync rewrites that file
     List<LogFile> files = hasDirectory ? files() : List.of();
     long deletedTo = hasDirectory ? deletedTo(files) : 0;
     dropDeleted(files, deletedTo);

@@ -97,7 +97,7 @@ final class RecordScanner {
     if (index < 0) {
       return null;
     }
-    LogRecord.Header candidate = LogRecord.Header.decode(window.bytes(), index, salt);
+    LogRecord.Header candidate = LogRecord.Header.read(window.file, window.bytes(), index, salt);
     boolean fits =
         candidate != null
             && candidate.sequenceNr() > lastSequenceNr

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -64,7 +65,8 @@ public final class RestoreMark {
       return Optional.empty();
     }
     try (InputStream in = Files.newInputStream(file)) {
-      String line = new String(in.readNBytes(POINT_CHARS_MAX + 2), US_ASCII);
+      byte[] start = in.readNBytes(FileFormat.LINE_BYTES_MAX + POINT_CHARS_MAX + 2);
+      String line = new String(FileFormat.content(file, start), US_ASCII);
       return Optional.of(line.replaceFirst("\n\\z", "")).filter(RestoreMark::isPoint);
     }
   }

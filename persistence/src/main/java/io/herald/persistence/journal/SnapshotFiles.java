@@ -160,6 +160,9 @@ final class SnapshotFiles {
         scanner.next() == RecordScanner.Found.RECORD
             && scanner.isBodyIntact()
             && scanner.header().sequenceNr() == name.sequenceNr();
+    if (!isIntact) {
+      LogRecord.Header.checkFirst(file);
+    }
     return isIntact ? Optional.of(scanner) : Optional.empty();
   }
 

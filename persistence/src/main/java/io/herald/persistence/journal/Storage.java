@@ -291,6 +291,12 @@ interface Storage {
     }
 
     private record ChannelFile(FileChannel channel, Path path) implements File {
+      /** Error messages name a file by this. */
+      @Override
+      public String toString() {
+        return path.toString();
+      }
+
       @Override
       public int read(ByteBuffer target, long position) throws IOException {
         return channel.read(target, position);

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.LaterFormatException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -75,13 +76,16 @@ public final class StoreCheck {
   /**
    * Runs the check, and passes each damaged region to {@code damaged} as it is found.
    *
-   * @throws DataDirectoryException if a node is using the directory
+   * @throws DataDirectoryException if a node is using the directory, or a file is from a later
+   *     release
    * @throws IOException if there is no data directory, or it cannot be read
    */
   public static Summary run(Path directory, Consumer<RepairReport> damaged, Contents contents)
       throws IOException {
     try (DataDirectory data = DataDirectory.openToRead(directory)) {
       return new StoreCheck(data, damaged, contents).check(any -> true);
+    } catch (LaterFormatException later) {
+      throw DataDirectoryException.of(later);
     }
   }
 
@@ -89,6 +93,8 @@ public final class StoreCheck {
   public static void read(Path directory, Contents contents) throws IOException {
     try (DataDirectory data = DataDirectory.openToRead(directory)) {
       var unused = new StoreCheck(data, damage -> {}, contents).check(contents::wants);
+    } catch (LaterFormatException later) {
+      throw DataDirectoryException.of(later);
     }
   }
 

@@ -205,6 +205,11 @@ final class StoreMonitor implements AutoCloseable {
     }
 
     @Override
+    public String toString() {
+      return path.toString();
+    }
+
+    @Override
     public int read(ByteBuffer target, long position) throws IOException {
       return timer.call(DiskTimer.READING, path, () -> file.read(target, position));
     }

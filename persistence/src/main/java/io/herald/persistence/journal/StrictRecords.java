@@ -36,7 +36,7 @@ final class StrictRecords {
       return null;
     }
     boolean isComplete = file.readFully(headerBytes.clear(), position) == LogRecord.Header.BYTES;
-    LogRecord.Header next = isComplete ? LogRecord.Header.decode(headerBytes, 0, salt) : null;
+    LogRecord.Header next = isComplete ? LogRecord.Header.read(file, headerBytes, 0, salt) : null;
     if (next == null
         || position + next.recordBytes() > limit
         || (header != null && next.sequenceNr() <= header.sequenceNr())) {

@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -26,7 +27,7 @@ import org.slf4j.LoggerFactory;
  */
 record Trash(
     Storage storage, DataDirectory data, Map<String, Path> unfinished, Set<Path> leftovers) {
-  private static final String INTENT = "purge";
+  static final String INTENT = "purge";
   private static final Logger log = LoggerFactory.getLogger(Trash.class);
 
   /** Finishes the purges that a crash interrupted and empties the trash. */
@@ -38,7 +39,7 @@ record Trash(
       Path intent = entry.resolve(INTENT);
       if (FileStatus.isDirectory(entry, LinkOption.NOFOLLOW_LINKS)
           && FileStatus.isRegularFile(intent, LinkOption.NOFOLLOW_LINKS)) {
-        String name = Files.readString(intent, StandardCharsets.US_ASCII);
+        String name = FileFormat.readString(intent);
         // The intent file names the log to purge. Ignore the file if it is incomplete, because
         // then no directory has been moved yet. Also ignore it if the name is a path, which could
         // lead outside the data directory.

@@ -260,6 +260,27 @@ abstract class ArchiveContract {
   }
 
   @Test
+  void aLaterObjectIsUnavailableButNotLost() throws Exception {
+    int bytes = (int) upload("later");
+    byte[] intact = store.get("later", bytes, 0, bytes);
+    Segment segment = segment(EVENTS).with(new ArchivedCopy(1, 1, bytes, true, 1));
+    for (int versionEnd : List.of(bytes - 13, 11)) { // of the object, and of its first file
+      byte[] content = intact.clone();
+      content[versionEnd] = 2;
+      put("later", content);
+      for (CompletionStage<?> use :
+          List.of(
+              archive.verify("later", bytes, ID),
+              archive.findDamage("later", segment, ID),
+              all(archive.read("later", bytes, ID, 1, ALL)))) {
+        assertThat(failure(use, Kind.UNAVAILABLE))
+            .hasMessageContaining("archive/later: the object has format 2")
+            .hasMessageContaining("a later release of Herald");
+      }
+    }
+  }
+
+  @Test
   void verifyingFindsWhatAReaderWouldAndTheRestCanStillBeRead() throws Exception {
     int bytes = (int) upload("salvage");
     await(archive.verify("salvage", bytes, ID));

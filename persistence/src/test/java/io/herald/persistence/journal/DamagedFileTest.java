@@ -105,7 +105,9 @@ final class DamagedFileTest {
     if (cut) {
       truncate(victim, at);
     } else {
-      flip(victim, at, 1 + random.nextInt(255));
+      // Several wrong bits in the version can look like a later release; see VersionField.
+      boolean isVersion = at == LogFile.INCARNATION_AT - 1;
+      flip(victim, at, isVersion ? 1 << random.nextInt(8) : 1 + random.nextInt(255));
     }
     check(random, victim, isNewest, at, cut);
   }

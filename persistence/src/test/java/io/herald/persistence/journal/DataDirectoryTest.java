@@ -105,14 +105,12 @@ final class DataDirectoryTest {
         .hasMessageMatching(".*(has no valid format file|not a data directory).*");
   }
 
-  private void assertRejected(Path path, String found) {
+  private void assertRejected(Path path, int found) {
     String reason =
-        "data directory "
-            + path
-            + " has "
-            + found
-            + ", but this release reads formats 3 to 5: start with an empty --data-path, or with the"
-            + " release that wrote it";
+        "data directory %s has format %d, but this release reads ".formatted(path, found)
+            + (found < 3
+                ? "formats 3 to 5: start with an empty --data-path, or with the release that wrote it"
+                : "up to 5. It comes from a later release of Herald: use that release or a newer one");
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
         .hasMessage(reason);
@@ -150,14 +148,14 @@ final class DataDirectoryTest {
   void aDirectoryInAnotherFormatIsRejected(int format) throws Exception {
     Path path = written();
     Files.writeString(path.resolve("format"), format + "\n");
-    assertRejected(path, "format " + format);
+    assertRejected(path, format);
     assertThat(path.resolve("format")).hasContent(format + "\n");
   }
 
   @Test
   void aLaterFormatIsNotMistakenForAnEmptyDirectory() throws Exception {
     Files.writeString(root.resolve("format"), "6\n");
-    assertRejected(root.toRealPath(), "format 6");
+    assertRejected(root.toRealPath(), 6);
   }
 
   /** A damaged file may contain part of another file, so the log must not quote it. */

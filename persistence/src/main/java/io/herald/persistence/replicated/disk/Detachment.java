@@ -195,7 +195,10 @@ public final class Detachment {
     }
     begin(directory);
     applyAll(groups);
-    store.damaged().keySet().forEach(store::reportDamage);
+    for (String id : store.damaged().keySet()) {
+      store.checkFormat(id);
+      store.reportDamage(id);
+    }
     if (acceptsDamage && !store.damaged().isEmpty()) {
       store.damaged().keySet().forEach(store::accept);
       applyAll(groups); // retry the changes that the damaged logs rejected

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.replica;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.raft.DamagedException;
@@ -96,7 +97,7 @@ public record AppliedState(
     if (!FileStatus.exists(file)) {
       return initial();
     }
-    byte[] content = GroupDirectory.readAll(file);
+    byte[] content = FileFormat.content(file, GroupDirectory.readAll(file));
     if (content.length < Long.BYTES || ByteBuffer.wrap(content).getLong() != checksum(content)) {
       throw new DamagedException(file + " is corrupt");
     }

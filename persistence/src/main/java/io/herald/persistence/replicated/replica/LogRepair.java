@@ -101,7 +101,7 @@ public final class LogRepair {
         Long highest = replica.damaged().get(id); // null if a purge or split has intervened
         if (replica.isCopying()
             || replica.isClosed()
-            || (highest != null && !tryRepair(id, highest, sources))) {
+            || (highest != null && !store.hasLaterFormat(id) && !tryRepair(id, highest, sources))) {
           return;
         }
       }

@@ -2,9 +2,11 @@ package io.herald.persistence.replicated.ratis.workarounds;
 
 import io.herald.cluster.runtime.BusyTime;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.persistence.journal.VersionField;
 import io.herald.persistence.replicated.raft.DamagedException;
 import io.herald.persistence.replicated.raft.GroupDirectory;
 import java.io.Closeable;
@@ -17,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -234,7 +237,12 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     }
 
     ByteBuffer content() throws IOException {
-      return ByteBuffer.wrap(GroupDirectory.readAll(file));
+      byte[] bytes = GroupDirectory.readAll(file);
+      int digit = SEGMENT_HEADER.length - 1; // the header ends with the version
+      if (bytes.length > digit && Arrays.equals(bytes, 0, digit, SEGMENT_HEADER, 0, digit)) {
+        VersionField.check(file, bytes[digit] - '0', SEGMENT_HEADER[digit] - '0', false);
+      }
+      return ByteBuffer.wrap(bytes);
     }
 
     /**
@@ -455,7 +463,9 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
 
   private static byte[] progressContent(Path group) throws IOException {
     Path file = LogProgress.path(group);
-    return FileStatus.exists(file) ? GroupDirectory.readAll(file) : new byte[0];
+    return FileStatus.exists(file)
+        ? FileFormat.content(file, GroupDirectory.readAll(file))
+        : new byte[0];
   }
 
   /** The index up to which a replica is known to have fsynced its log; −1 if that is unknown. */

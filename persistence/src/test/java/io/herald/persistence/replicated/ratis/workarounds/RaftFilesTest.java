@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.cluster.runtime.BusyTime;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.replicated.replica.AppliedState;
 import java.io.IOException;
@@ -209,6 +210,16 @@ class RaftFilesTest {
       Files.write(open, corrupt);
       assertThatThrownBy(() -> RaftFiles.checkTail(group)).hasMessageContaining("cannot be read");
     }
+  }
+
+  @Test
+  void aLaterLogIsNotCutOff() throws Exception {
+    Path open = segment("log_inprogress_5", 3);
+    byte[] later = Files.readAllBytes(open);
+    later["RaftLog".length()] = '2';
+    Files.write(open, later);
+    assertThatThrownBy(() -> RaftFiles.discardTail(group)).isInstanceOf(LaterFormatException.class);
+    assertThat(open).hasBinaryContent(later);
   }
 
   @Test
