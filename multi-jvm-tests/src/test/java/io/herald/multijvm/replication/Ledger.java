@@ -1,5 +1,6 @@
 package io.herald.multijvm.replication;
 
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Endpoint;
 import io.herald.multijvm.raft.RaftNetwork;
 import io.herald.persistence.journal.SimulatedLogs.Content;
@@ -248,16 +249,20 @@ final class Ledger implements RaftNetwork.Observer {
     }
     if (proposal.isPresent()) {
       ByteBuffer entry = proposal.get().slice();
-      var unused =
-          Proposal.apply(
-              position.term(),
-              entry,
-              bytes -> {
-                commit(group, position, proposals.get(List.of(Proposal.term(entry), bytes)));
-                cluster.check(configuration.all().size() > 1, "a write has only one replica");
-                return CompletableFuture.completedFuture(null);
-              },
-              map -> commit(group, map));
+      try {
+        var unused =
+            Proposal.apply(
+                position.term(),
+                entry,
+                bytes -> {
+                  commit(group, position, proposals.get(List.of(Proposal.term(entry), bytes)));
+                  cluster.check(configuration.all().size() > 1, "a write has only one replica");
+                  return CompletableFuture.completedFuture(null);
+                },
+                map -> commit(group, map));
+      } catch (LaterFormatException impossible) {
+        throw new AssertionError(impossible);
+      }
     }
   }
 

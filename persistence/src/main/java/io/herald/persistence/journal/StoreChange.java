@@ -34,7 +34,7 @@ public final class StoreChange {
 
   private StoreChange() {}
 
-  /** Thrown for a change that is corrupt or was written by a different release. */
+  /** Thrown for a change that is malformed, which it is on every replica. */
   public static final class UnreadableException extends RuntimeException {
     private static final long serialVersionUID = 1;
 
@@ -158,6 +158,10 @@ public final class StoreChange {
   /** The persistence ID that a change applies to. Does not consume the buffer. */
   public static String persistenceId(ByteBuffer change) {
     return id(change.duplicate().position(change.position() + 1));
+  }
+
+  public static boolean isKnownKind(byte kind) {
+    return kind >= WRITE && kind <= PURGE;
   }
 
   public static boolean isPurge(ByteBuffer change) {

@@ -4,6 +4,7 @@ import akka.Done;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.TaskThreads;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -140,7 +141,8 @@ final class LocalReplicas {
             .findFirst()
             .orElseThrow();
     var machine =
-        new ReplicaStateMachine(store, group.group(), group.files(), budget, this::onConflict);
+        new ReplicaStateMachine(
+            store, group.group(), group.files(), budget, this::onConflict, this::onLaterFormat);
     group.machine(machine);
     return machine;
   }
@@ -204,6 +206,10 @@ final class LocalReplicas {
         ("this node has stopped replicating because %s. Other disks have lost acknowledged data, and this node may have the only copy. Its data is unchanged;"
                 + " see \"A node has stopped replicating\" in docs/guide/replication.md")
             .formatted(reason));
+  }
+
+  private void onLaterFormat(LaterFormatException later) {
+    stopReplication("this node has stopped replicating because " + later.getMessage());
   }
 
   /** Stops Raft on this node; the others continue if they form a quorum. */

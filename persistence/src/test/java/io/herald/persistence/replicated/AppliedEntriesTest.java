@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -17,6 +18,7 @@ import io.herald.testkit.Await;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -41,6 +43,7 @@ class AppliedEntriesTest {
 
   @TempDir Path directory;
   private StoredIdentity identity;
+  private final List<LaterFormatException> later = new ArrayList<>();
 
   @BeforeEach
   void joinCluster() {
@@ -101,10 +104,26 @@ class AppliedEntriesTest {
     }
   }
 
+  @Test
+  void aReplicaGoesNoFurtherThanAnEntryFromALaterRelease() throws Exception {
+    try (Machine node = Machine.alone(directory.resolve("node"))) {
+      ReplicaStateMachine machine =
+          machineOf(node, identity.map().group(identity.map().keys().groupOf(ID)));
+      apply(machine, 1, StoreChanges.write(ID, 1, new byte[1])).join();
+      apply(machine, 2, ByteBuffer.wrap(new byte[] {42})).join();
+      apply(machine, 3, StoreChanges.write(ID, 2, new byte[1])).join();
+      machine.skip(new LogPosition(2, 4));
+
+      assertThat(later).singleElement().asString().contains("unknown kind 42");
+      assertThat(machine.position().index()).isEqualTo(1);
+      assertThat(node.store().highestSequenceNr(ID).join()).isEqualTo(1);
+    }
+  }
+
   private ReplicaStateMachine machineOf(Machine node, ClusterMap.Group definition) {
     var keys = new GroupKeys(identity, definition.number());
     var group = new ReplicaGroup(definition, keys, null, 1 << 20, Duration.ofSeconds(3), () -> {});
-    return new ReplicaStateMachine(node.store(), group, directory, null, failure -> {});
+    return new ReplicaStateMachine(node.store(), group, directory, null, failure -> {}, later::add);
   }
 
   private static CompletableFuture<?> apply(

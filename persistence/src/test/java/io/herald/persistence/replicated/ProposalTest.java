@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.replica.Proposal;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +24,7 @@ class ProposalTest {
   private final List<ClusterMap> maps = new ArrayList<>();
 
   @Test
-  void aProposalIsAppliedOnlyInItsTerm() {
+  void aProposalIsAppliedOnlyInItsTerm() throws IOException {
     assertThat(applies(TERM - 1, ByteBuffer.allocate(1))).isFalse();
     assertThat(applies(TERM, ByteBuffer.allocate(1))).isTrue();
     var map =
@@ -34,7 +36,7 @@ class ProposalTest {
   }
 
   @Test
-  void largeChangesAreCompressedAndReadByEveryReaderOfTheLog() {
+  void largeChangesAreCompressedAndReadByEveryReaderOfTheLog() throws IOException {
     List<ByteBuffer> changes =
         List.of(StoreChanges.write("kept", 1, new byte[100_000]), StoreChanges.purge("purged"));
     ByteBuffer entry = entry(changes);
@@ -52,6 +54,18 @@ class ProposalTest {
     assertThatThrownBy(() -> applied(entry)).isInstanceOf(IndexOutOfBoundsException.class);
   }
 
+  @Test
+  void noChangeIsAppliedIfOneIsFromALaterRelease() {
+    var map = new ClusterMap(4, List.of(), List.of(), new Assignment(1, List.of(), List.of(), 4));
+    for (byte kind : new byte[] {5, -3}) {
+      ByteBuffer entry =
+          entry(List.of(Proposal.mapChange(map), ByteBuffer.wrap(new byte[] {kind})));
+      assertThatThrownBy(() -> applied(entry)).isInstanceOf(LaterFormatException.class);
+      assertThatThrownBy(() -> Proposal.checkIsKnown(entry)).hasMessageContaining("kind " + kind);
+    }
+    assertThat(maps).isEmpty();
+  }
+
   private static ByteBuffer entry(List<ByteBuffer> changes) {
     List<Proposal.Change> all =
         changes.stream()
@@ -60,7 +74,7 @@ class ProposalTest {
     return new Proposal(TERM, all).content();
   }
 
-  private List<ByteBuffer> applied(ByteBuffer entry) {
+  private List<ByteBuffer> applied(ByteBuffer entry) throws IOException {
     List<ByteBuffer> all = new ArrayList<>();
     var unused =
         Proposal.apply(
@@ -68,7 +82,7 @@ class ProposalTest {
     return all;
   }
 
-  private boolean applies(long term, ByteBuffer bytes) {
+  private boolean applies(long term, ByteBuffer bytes) throws IOException {
     var change = new Proposal.Change(1, bytes, 0, new CompletableFuture<>());
     ByteBuffer entry = new Proposal(term, List.of(change)).content();
     List<CompletableFuture<?>> results =

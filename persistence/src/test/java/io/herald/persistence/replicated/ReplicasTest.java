@@ -285,11 +285,10 @@ class ReplicasTest extends ThreeMachines {
   }
 
   @Test
-  void anUnreadableChangeOrAWriteThatAllMachinesRejectIsNotDamage() throws Exception {
+  void aMalformedChangeOrAWriteThatAllMachinesRejectIsNotDamage() throws Exception {
     List<byte[]> malformed =
         List.of(
             new byte[0],
-            new byte[] {42, 0, 0}, // no such kind
             new byte[] {0, 0, 1, 'a'}, // no event
             new byte[] {3, 0, 9, 'a'}, // half of a name
             new byte[] {-1, 0, 1, 'a'}); // a map that is not JSON

@@ -4,6 +4,7 @@ import akka.Done;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.IoCallable;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -34,6 +35,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -186,7 +188,7 @@ public final class Detachment {
     List<Integer> absent = absentGroups();
     List<Integer> groups = groups(absent);
     for (int group : groups) { // check all Raft logs before changing anything
-      read(files(group), applied(files(group)), entry -> {});
+      forEachProposal(group, (entry, content) -> Proposal.checkIsKnown(content));
       try {
         raftFiles.checkTail(files(group));
       } catch (DamagedException damaged) {
@@ -218,16 +220,8 @@ public final class Detachment {
    * afterward, so entries that did not fit would be lost.
    */
   private void checkSpace(int group) throws IOException {
-    AppliedState applied = applied(files(group));
     var bytes = new AtomicLong();
-    read(
-        files(group),
-        applied,
-        entry ->
-            entry
-                .proposal()
-                .filter(any -> entry.index() > applied.index())
-                .ifPresent(changes -> bytes.addAndGet(Proposal.bytes(changes))));
+    forEachProposal(group, (entry, content) -> bytes.addAndGet(Proposal.bytes(content)));
     if (DiskSpace.of(store).freeBytes() < 2 * bytes.get()) {
       throw new IOException("its recovery needs " + 2 * bytes.get() + " bytes of free disk space");
     }
@@ -325,15 +319,35 @@ public final class Detachment {
   }
 
   private void replay(int group) throws IOException {
+    forEachProposal(
+        group, (entry, content) -> apply(entry, content, new GroupKeys(identity, group)));
+  }
+
+  private interface ProposalVisitor {
+    void visit(StoredEntry entry, ByteBuffer content) throws LaterFormatException;
+  }
+
+  /** Visits the entries with changes that the store may lack. */
+  private void forEachProposal(int group, ProposalVisitor visitor) throws IOException {
     AppliedState applied = applied(files(group));
+    var later = new AtomicReference<LaterFormatException>();
     read(
         files(group),
         applied,
         entry -> {
-          if (entry.index() > applied.index() && entry.proposal().isPresent()) {
-            apply(entry, new GroupKeys(identity, group));
+          if (entry.index() > applied.index()
+              && entry.proposal().isPresent()
+              && later.get() == null) {
+            try {
+              visitor.visit(entry, entry.proposal().get());
+            } catch (LaterFormatException e) {
+              later.set(e); // thrown from here, it would be taken for a damaged log
+            }
           }
         });
+    if (later.get() != null) {
+      throw later.get();
+    }
   }
 
   private void read(Path group, AppliedState applied, Consumer<StoredEntry> entries)
@@ -367,8 +381,8 @@ public final class Detachment {
     }
   }
 
-  private void apply(StoredEntry entry, GroupKeys keys) {
-    ByteBuffer content = entry.proposal().orElseThrow();
+  private void apply(StoredEntry entry, ByteBuffer content, GroupKeys keys)
+      throws LaterFormatException {
     try {
       // Cluster map entries are skipped, because they may not have been committed.
       List<CompletableFuture<?>> all =
@@ -380,7 +394,7 @@ public final class Detachment {
               CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new))
                   .exceptionally(failure -> null));
     } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
-      LOG.debug("Skipped an unreadable change, as all nodes do", malformed);
+      LOG.debug("Skipped a malformed change, as all nodes do", malformed);
     }
   }
 }

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.replica;
 
 import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,15 +38,20 @@ final class EntryApplier {
   private final ReplicaGroup group;
   private final GroupKeys isMine;
   private final DeletedMessages deleted;
+  private final Consumer<LaterFormatException> onHalt;
   private final Object order = new Object(); // held while changes are applied or logs are copied
   private final AtomicLong bytes = new AtomicLong(); // of all applied entries, uncompressed
   private final AtomicLong expandedBytes = new AtomicLong(); // decompressed, but not yet stored
   private volatile LogPosition position = LogPosition.NONE;
+  private volatile boolean isHalted;
   private volatile long rolledIndex = -1;
   private CompletableFuture<?> applying =
       CompletableFuture.completedFuture(null); // guarded by this
 
-  EntryApplier(RunningReplica replica, DeletedMessages deleted) {
+  /** {@code onHalt} learns of an entry from a later release; nothing is applied from there on. */
+  EntryApplier(
+      RunningReplica replica, DeletedMessages deleted, Consumer<LaterFormatException> onHalt) {
+    this.onHalt = onHalt;
     this.replica = replica;
     this.store = replica.store();
     this.group = replica.group();
@@ -59,7 +66,14 @@ final class EntryApplier {
 
   /** Continues after an entry that has no changes, or whose changes are already in the store. */
   void moveTo(LogPosition next) {
-    position = next;
+    if (!isHalted) {
+      position = next;
+    }
+  }
+
+  /** Whether an entry from a later release keeps this replica from reaching its group's state. */
+  boolean isHalted() {
+    return isHalted;
   }
 
   /** The last entry that has started a new segment of the Raft log; −1 if there is none. */
@@ -81,15 +95,20 @@ final class EntryApplier {
         if (expandedBytes.get() > RaftBudget.expandedBytesMax(NodeRuntime.current().heapBytes())) {
           awaitStore(); // or decompressed entries could fill the heap
         }
-        return applyWhole(entry, content);
+        return isHalted ? applied() : applyWhole(entry, content);
       }
+    } catch (LaterFormatException later) {
+      isHalted = true; // if the entry were skipped, this replica would differ from the others
+      onHalt.accept(later);
+      return applied();
     } finally {
       time.busy(false);
     }
   }
 
   /** Synchronized, so that an fsync or a snapshot never sees a partly applied entry. */
-  private synchronized CompletableFuture<?> applyWhole(LogPosition entry, ByteBuffer content) {
+  private synchronized CompletableFuture<?> applyWhole(LogPosition entry, ByteBuffer content)
+      throws LaterFormatException {
     long index = entry.index();
     if (Proposal.isEmpty(content)) {
       rolledIndex = index;
@@ -148,8 +167,7 @@ final class EntryApplier {
 
   private void skipped(Throwable malformed) {
     LOG.error(
-        "Skipped an unreadable change in the log of Raft group {} ({}). If this node runs"
-            + " an older release than the others, upgrade it",
+        "Skipped a malformed change in the log of Raft group {}, as all replicas do: {}",
         group.number(),
         malformed.toString());
   }

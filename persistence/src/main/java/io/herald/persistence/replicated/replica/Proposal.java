@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.replica;
 
 import akka.Done;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -134,22 +135,48 @@ public final class Proposal {
    * @return the result of each change; one that is rejected or unreadable fails on all nodes
    * @throws BufferUnderflowException if the entry cannot be read; likewise {@link
    *     IndexOutOfBoundsException}
+   * @throws LaterFormatException before any change is applied, if one is of an unknown kind
    */
   public static List<CompletableFuture<?>> apply(
       long term,
       ByteBuffer entry,
       Function<ByteBuffer, CompletableFuture<?>> store,
-      Consumer<ClusterMap> maps) {
+      Consumer<ClusterMap> maps)
+      throws LaterFormatException {
     Function<ByteBuffer, CompletableFuture<?>> action =
         term(entry) == term ? change -> applyChange(change, store, maps) : change -> fenced();
-    return changes(entry).stream().map(action).toList();
+    return knownChanges(entry).stream().map(action).toList();
+  }
+
+  /** Rejects an entry that {@link #apply} would reject as coming from a later release. */
+  public static void checkIsKnown(ByteBuffer entry) throws LaterFormatException {
+    try {
+      var unused = knownChanges(entry);
+    } catch (BufferUnderflowException | IndexOutOfBoundsException malformed) {
+      // Every release skips such an entry.
+    }
+  }
+
+  private static List<ByteBuffer> knownChanges(ByteBuffer entry) throws LaterFormatException {
+    List<ByteBuffer> changes = changes(entry);
+    for (ByteBuffer change : changes) {
+      byte kind = kind(change);
+      if (kind != MAP && kind != NO_OP && !StoreChange.isKnownKind(kind)) {
+        throw new LaterFormatException("a Raft log has a change of the unknown kind " + kind);
+      }
+    }
+    return changes;
+  }
+
+  private static byte kind(ByteBuffer change) {
+    return change.hasRemaining() ? change.get(0) : 0;
   }
 
   private static CompletableFuture<?> applyChange(
       ByteBuffer change,
       Function<ByteBuffer, CompletableFuture<?>> store,
       Consumer<ClusterMap> maps) {
-    byte kind = change.hasRemaining() ? change.get(0) : 0;
+    byte kind = kind(change);
     if (kind == NO_OP) {
       return CompletableFuture.completedFuture(Done.getInstance());
     } else if (kind != MAP) {

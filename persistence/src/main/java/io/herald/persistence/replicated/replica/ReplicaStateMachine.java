@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.replica;
 
 import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -58,13 +59,15 @@ public final class ReplicaStateMachine implements RaftListener {
    *
    * @param directory the directory of the replica's Raft files
    * @param onConflict receives the reason if a leader contradicts what this replica has applied
+   * @param onLaterFormat receives the reason if the log has an entry from a later release
    */
   public ReplicaStateMachine(
       EmbeddedStore store,
       ReplicaGroup group,
       Path directory,
       RaftBudget budget,
-      Consumer<String> onConflict) {
+      Consumer<String> onConflict,
+      Consumer<LaterFormatException> onLaterFormat) {
     var deleted = new DeletedMessages(group.keys());
     this.group = group;
     this.groupId = group.definition().id();
@@ -73,7 +76,7 @@ public final class ReplicaStateMachine implements RaftListener {
             ? group.definition().founders()
             : List.of();
     this.replica = new RunningReplica(store, group, directory);
-    this.applier = new EntryApplier(replica, deleted);
+    this.applier = new EntryApplier(replica, deleted, onLaterFormat);
     this.checkpoints = new Checkpoints(replica, applier, deleted);
     this.queries = new ReplicaQueries(replica, applier, checkpoints, budget);
     this.purger = new LogPurger(replica, applier, checkpoints, queries, deleted, budget);
@@ -233,7 +236,9 @@ public final class ReplicaStateMachine implements RaftListener {
   @Override
   public void onLeaderReady(long term) {
     replica.log().trustTail();
-    var unused = applier.applied().thenRun(() -> group.onLeaderReady(term));
+    if (!applier.isHalted()) {
+      var unused = applier.applied().thenRun(() -> group.onLeaderReady(term));
+    }
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.ratis.transport;
 import io.herald.cluster.runtime.TaskThreads;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.file.IoCallable;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.settings.RaftTls;
@@ -50,10 +51,11 @@ import org.slf4j.LoggerFactory;
  *  5  message     Protocol Buffers; for a large response, see {@link Lz4}
  * </pre>
  *
- * <p>A connection starts with the addresses of the caller and the intended target. DNS may be out
- * of date, for example when pods have swapped their IP addresses. A node that is not the intended
- * target responds to the first request with its own address instead of handling it, and both sides
- * close the connection, so that the next call resolves the name again.
+ * <p>A connection starts with the addresses of the caller and the intended target. In place of a
+ * kind, that frame has the {@link #VERSION} of all requests that follow. DNS may be out of date,
+ * for example when pods have swapped their IP addresses. A node that is not the intended target
+ * responds to the first request with its own address instead of handling it, and both sides close
+ * the connection, so that the next call resolves the name again.
  *
  * <p>Socket timeouts do not apply to writes, so a watchdog thread closes overdue connections
  * instead.
@@ -82,6 +84,13 @@ public final class RaftConnections implements AutoCloseable {
   private static final int MESSAGE_BYTES = 64 << 20;
   private static final int HEAD_BYTES = 5;
   private static final int RECORD_BYTES = 16 << 10; // the TLS record size
+
+  /**
+   * Release 1.0 sends 0 for the same version. Send a higher one only once the {@link
+   * io.herald.common.format.DataFormat} that introduces it is in use.
+   */
+  private static final int VERSION = 1;
+
   private static final int ANSWERED = 0;
   private static final int FAILED = 1;
   private static final int WRONG_NODE = 2;
@@ -108,6 +117,13 @@ public final class RaftConnections implements AutoCloseable {
     @SuppressWarnings("EnumOrdinal") // the ordinal is the wire format
     int code() {
       return ordinal();
+    }
+
+    static Kind of(int code) throws LaterFormatException {
+      if (code >= values().length) {
+        throw new LaterFormatException("a request on the Raft port has the unknown kind " + code);
+      }
+      return values()[code];
     }
   }
 
@@ -301,7 +317,7 @@ public final class RaftConnections implements AutoCloseable {
       Socket plain = connection.channel.socket();
       connection.use(
           tls.isEmpty() ? plain : tls.get().connect(plain, RaftMember.raftAddress(node)));
-      connection.write(Kind.HELLO.code(), StringValue.of(self + " " + node));
+      connection.write(VERSION, StringValue.of(self + " " + node));
       return connection;
     } catch (IOException | RuntimeException failure) {
       connection.close();
@@ -374,11 +390,11 @@ public final class RaftConnections implements AutoCloseable {
     try {
       Socket plain = connection.channel.socket();
       connection.use(tls.isEmpty() ? plain : tls.get().accept(plain));
-      String[] hello =
-          StringValue.parseFrom(connection.read(RECORD_BYTES).message()).getValue().split(" ", 2);
+      Frame first = connection.read(RECORD_BYTES);
+      LaterFormatException.check("a request on the Raft port", first.kind(), VERSION);
+      String[] hello = StringValue.parseFrom(first.message()).getValue().split(" ", 2);
       if (!hello[1].equals(self.toString())) {
-        var unused = connection.read(messageBytesMax); // closing with unread data sends a TCP reset
-        connection.write(WRONG_NODE, StringValue.of(self.toString()));
+        reject(connection, WRONG_NODE, self.toString());
         return;
       }
       handshakes.remove(connection);
@@ -386,12 +402,24 @@ public final class RaftConnections implements AutoCloseable {
       while (true) {
         answerNext(connection, caller.get(), service);
       }
+    } catch (LaterFormatException later) {
+      reject(connection, FAILED, self + ": " + later.getMessage());
     } catch (IOException | RuntimeException e) {
       LOG.trace("An incoming connection was closed", e);
     } finally {
       connection.close();
     }
     caller.filter(any -> listener.isOpen()).ifPresent(service::onClosed);
+  }
+
+  /** Responds to the first request of a connection without handling it. */
+  private void reject(Connection connection, int outcome, String text) {
+    try {
+      var unused = connection.read(messageBytesMax); // closing with unread data sends a TCP reset
+      connection.write(outcome, StringValue.of(text));
+    } catch (IOException e) {
+      LOG.trace("A rejected connection was closed", e);
+    }
   }
 
   private void answerNext(Connection connection, Endpoint caller, Service service)
@@ -404,7 +432,7 @@ public final class RaftConnections implements AutoCloseable {
     int outcome = ANSWERED;
     MessageLite answer;
     try {
-      Kind kind = Kind.values()[request.kind()];
+      Kind kind = Kind.of(request.kind());
       checkLink(caller, kind);
       answer = service.answer(kind, request.message());
     } catch (IOException | RuntimeException failure) {
@@ -538,7 +566,7 @@ public final class RaftConnections implements AutoCloseable {
       if (length < 0 || length > bytesMax) {
         throw new IOException("a message of " + length + " bytes is too large");
       }
-      var frame = new Frame(head.get(0), new byte[length]);
+      var frame = new Frame(Byte.toUnsignedInt(head.get(0)), new byte[length]);
       in.readFully(frame.message());
       return frame;
     }

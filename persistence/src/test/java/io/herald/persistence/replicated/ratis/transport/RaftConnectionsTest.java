@@ -14,6 +14,7 @@ import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
+import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.net.ServerSocket;
@@ -35,6 +36,8 @@ import org.apache.ratis.thirdparty.com.google.protobuf.StringValue;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class RaftConnectionsTest {
   private static final Duration FOR_EVER = Duration.ofHours(1);
@@ -74,6 +77,26 @@ class RaftConnectionsTest {
       out.write(HexFormat.of().parseHex("7f" + "00000000")); // a kind from a later release fails
       assertThat(HexFormat.of().formatHex(socket.getInputStream().readNBytes(10)))
           .isEqualTo("00" + "00000004" + "0a026869" + "01");
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"2, 1, has format 2", "1, 200, unknown kind 200"})
+  void aRequestOfALaterReleaseIsRejected(int version, int kind, String reason) throws Exception {
+    start(second);
+    try (Socket socket = new Socket(second.host(), second.port() + 1)) {
+      socket.setSoTimeout(Await.limitMillis());
+      var out = new DataOutputStream(socket.getOutputStream());
+      byte[] message = StringValue.of(first + " " + second).toByteArray();
+      for (int code : List.of(version, kind)) {
+        out.write(code);
+        out.writeInt(message.length);
+        out.write(message);
+      }
+      var in = new DataInputStream(socket.getInputStream());
+      assertThat(in.read()).isEqualTo(1);
+      assertThat(StringValue.parseFrom(in.readNBytes(in.readInt())).getValue())
+          .contains(reason, "later release");
     }
   }
 
