@@ -10,6 +10,7 @@ import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterAgreement;
+import io.herald.common.format.DataFormat;
 import io.herald.config.CassandraSettings;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
@@ -154,6 +155,16 @@ final class CassandraNodeStore implements NodeStore {
   @Override
   public Set<Endpoint> members() {
     return leases.nodes();
+  }
+
+  @Override
+  public DataFormat allowedFormat() throws IOException {
+    return new CassandraSchema(connection).format();
+  }
+
+  @Override
+  public void allowFormat(DataFormat format) {
+    new CassandraSchema(connection).allow(format);
   }
 
   @Override

@@ -46,6 +46,7 @@ final class ClusterAdmin {
   private final ClusterView view;
   private final Optional<ReplicationService> replicas;
   private final Supplier<List<String>> settingWarnings;
+  private final Supplier<Optional<ClusterResponse.Format>> format;
   private final IntFunction<List<String>> topicsInShard;
 
   /** Caches the topic names of each unavailable Raft group, because listing them is slow. */
@@ -58,7 +59,9 @@ final class ClusterAdmin {
       ClusterView view,
       Optional<ReplicationService> replicas,
       Supplier<List<String>> settingWarnings,
+      Supplier<Optional<ClusterResponse.Format>> format,
       IntFunction<List<String>> topicsInShard) {
+    this.format = format;
     this.settingWarnings = settingWarnings;
     this.view = view;
     this.replicas = replicas;
@@ -113,6 +116,7 @@ final class ClusterAdmin {
     return new ClusterResponse(
             view.name(), view.self().endpoint(), view.isStoreShared() ? first : "", all)
         .with(layout(), group -> unavailableTopics.computeIfAbsent(group, topicsInShard::apply))
+        .withFormat(format.get())
         .withWarnings(
             Stream.of(view.warnings(), settingWarnings.get(), callerWarnings(view.members()))
                 .flatMap(List::stream)

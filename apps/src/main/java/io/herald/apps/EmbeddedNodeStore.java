@@ -9,6 +9,7 @@ import io.herald.broker.imports.ImportService.Disk;
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.common.format.DataFormat;
 import io.herald.config.Settings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
@@ -27,6 +28,7 @@ import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.replicated.ReplicationService;
+import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -57,6 +59,16 @@ final class EmbeddedNodeStore implements NodeStore {
   @Override
   public ActorSystemSetup addTo(ActorSystemSetup setup) {
     return setup.and(new EmbeddedStoreSetup(directory));
+  }
+
+  @Override
+  public DataFormat allowedFormat() throws IOException {
+    return directory.format();
+  }
+
+  @Override
+  public void allowFormat(DataFormat format) throws IOException {
+    directory.allow(format);
   }
 
   @Override

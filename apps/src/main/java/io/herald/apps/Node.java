@@ -32,6 +32,7 @@ import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.SharedState;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.routing.RemoteWatch;
@@ -153,6 +154,7 @@ final class Node {
   private LookupRegistry lookup;
   private Optional<NodeAgreement> agreement; // present only with a shared store
   private Optional<SiteAgreement> site; // absent with Cassandra
+  private FormatAgreement formats;
   private ClusterView cluster;
   private Nsqlookupds lookupds;
   private LocalBroker broker;
@@ -207,6 +209,7 @@ final class Node {
         runTopics();
         awaitRegistry();
         importFromNsqd(ports);
+        formats.decideAlone(); // late, so that a failed upgrade can be rolled back
         openPorts(loaded, ports);
       }
       serve(serving);
@@ -220,6 +223,12 @@ final class Node {
   }
 
   private void joinCluster(LoadedSettings loaded) throws Exception {
+    formats =
+        new FormatAgreement(
+            store,
+            directory.path(),
+            FormatInUse.of(system),
+            system.dispatchers().lookup(DispatcherSelector.blocking()));
     lookup = LookupRegistry.start(system, settings);
     site =
         isShared() && store.replication().isEmpty()
@@ -297,6 +306,7 @@ final class Node {
         loaded,
         store,
         site,
+        formats,
         Endpoint.parse(NodeActors.endpoint(system.address())),
         system.dispatchers().lookup(DispatcherSelector.blocking()));
   }
@@ -422,6 +432,7 @@ final class Node {
     }
     await("announcing this node", shutdown.unlessEnded(lookup.started()));
     isReady = true;
+    formats.onStarted();
     MetricsBroadcaster.start(
         system,
         broker.stats().metricsHistory().orElseThrow(),
@@ -642,6 +653,7 @@ final class Node {
             cluster,
             store.replication(),
             () -> agreement.map(NodeAgreement::warnings).orElse(List.of()),
+            () -> Optional.of(formats.describe()),
             lookup::topicsOf);
     admin.start(system);
     return new LocalNodeStatus(

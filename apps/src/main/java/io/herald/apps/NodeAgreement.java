@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import io.herald.cluster.membership.FormatState;
 import io.herald.cluster.membership.SharedState;
 import io.herald.cluster.membership.SiteState;
 import io.herald.common.file.FileStatus;
@@ -37,6 +38,7 @@ final class NodeAgreement implements SharedState {
   private final NodeStore store;
   private final Endpoint self;
   private final Optional<SiteAgreement> site;
+  private final FormatAgreement formats;
   private final Executor blocking;
   private volatile DataSettings state;
   private volatile Settings inEffect;
@@ -51,12 +53,14 @@ final class NodeAgreement implements SharedState {
       LoadedSettings loaded,
       NodeStore store,
       Optional<SiteAgreement> site,
+      FormatAgreement formats,
       Endpoint self,
       Executor blocking)
       throws IOException {
     this.configured = loaded.settings();
     this.store = store;
     this.site = site;
+    this.formats = formats;
     this.self = self;
     this.blocking = blocking;
     Path file = configured.node().dataPath().resolve(DataSettings.FILE);
@@ -120,6 +124,16 @@ final class NodeAgreement implements SharedState {
   @Override
   public void receivedSites(Map<Endpoint, SiteState.Report> others) {
     site.ifPresent(own -> own.received(others));
+  }
+
+  @Override
+  public Optional<FormatState> formats() {
+    return Optional.of(formats.state());
+  }
+
+  @Override
+  public void receivedFormats(Map<Endpoint, FormatState> others, Set<Endpoint> listed) {
+    formats.received(self, others, listed);
   }
 
   private void apply() {

@@ -11,6 +11,7 @@ import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.imports.ImportService;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.common.format.DataFormat;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -107,6 +108,19 @@ interface NodeStore extends ImportService.Store, AutoCloseable {
   default Set<Endpoint> members() {
     return Set.of();
   }
+
+  /**
+   * Like {@link #members}, with the nodes that are leaving, or have been replaced but may return.
+   */
+  default Set<Endpoint> allMembers() {
+    return members();
+  }
+
+  /** The newest format that the store may contain. A release that lacks it cannot use the store. */
+  DataFormat allowedFormat() throws IOException;
+
+  /** Durably raises the {@link #allowedFormat}. Blocks. */
+  void allowFormat(DataFormat format) throws IOException;
 
   /** The cluster-wide settings; empty if this kind of store does not save them. */
   default Optional<DataSettings> agreedSettings() throws IOException {

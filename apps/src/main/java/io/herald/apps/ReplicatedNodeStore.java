@@ -13,6 +13,7 @@ import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.DataFormat;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
@@ -245,6 +246,21 @@ final class ReplicatedNodeStore implements NodeStore {
   @Override
   public Set<Endpoint> members() {
     return replicas.activeNodes();
+  }
+
+  @Override
+  public Set<Endpoint> allMembers() {
+    return replicas.registeredNodes();
+  }
+
+  @Override
+  public DataFormat allowedFormat() throws IOException {
+    return directory.format();
+  }
+
+  @Override
+  public void allowFormat(DataFormat format) throws IOException {
+    directory.allow(format);
   }
 
   @Override

@@ -129,7 +129,7 @@ final class StandaloneServer {
         NodeActors.of(system),
         Map.of("drain", shutdown::drainingBecause),
         Map.of(),
-        new ClusterAdmin(cluster, Optional.empty(), List::of, shard -> List.of()),
+        new ClusterAdmin(cluster, Optional.empty(), List::of, Optional::empty, shard -> List.of()),
         Optional.empty(),
         shutdown::request,
         shutdown::request,

@@ -674,6 +674,7 @@ class AdminCommandsTest {
   void theServerMayComeFirstAndBeAListOfUrls() {
     String servers = FreePort.address() + ",http://" + node.http() + "/";
     assertThat(run("-s", servers, "cluster", "status")).as("%s", err).isZero();
+    assertThat(out.toString()).contains("Data format 5 is on. A rollback");
     assertThat(run("topic", "--server=" + servers, "list", "--interval=0")).as("%s", err).isZero();
   }
 

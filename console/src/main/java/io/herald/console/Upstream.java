@@ -332,7 +332,15 @@ final class Upstream implements Directory, HttpSite {
             .findFirst()
             .orElse(new ClusterResponse("", "", "", List.of()));
     return new ClusterResponse(
-        "", "", leader, members, store.nodes(), store.groups(), store.warnings(), store.site());
+        "",
+        "",
+        leader,
+        members,
+        store.nodes(),
+        store.groups(),
+        store.warnings(),
+        store.site(),
+        store.format());
   }
 
   private static MemberResponse member(String name, ProducerInfo node) {

@@ -60,6 +60,7 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
     sections.add(TextTable.of(cluster.groups().stream().map(this::groupRow).toList()).lines());
     sections.add(
         TextTable.of(cluster.groups().stream().flatMap(this::replicaRows).toList()).lines());
+    cluster.format().ifPresent(format -> sections.add(TextTable.wrapped(describe(format))));
     problems.forEach(alert -> sections.add(TextTable.wrapped(alert)));
     for (List<String> section : sections) {
       if (!section.isEmpty()) {
@@ -70,8 +71,29 @@ record ClusterText(ClusterResponse cluster, List<String> problems) {
     return lines;
   }
 
+  private String describe(ClusterResponse.Format format) {
+    String text =
+        (format.allowed() < format.newest()
+                ? "Data format %s is on. A rollback to %s is possible until format %s turns on."
+                : "Data format %s is on. A rollback to a release before %s is not possible.")
+            .formatted(format.inUse(), format.oldestRelease(), format.newest());
+    List<String> nodes = format.waitingFor().stream().map(cluster::nameOf).toList();
+    return nodes.isEmpty()
+        ? text
+        : "%s Format %s waits until these nodes are upgraded and reachable: %s."
+            .formatted(text, format.newest(), String.join(", ", nodes));
+  }
+
   private String[] columns() {
-    return Stream.of("NAME=NODE", "ADDRESS", "STATUS=STATE", "PARTITIONS", "LOAD", "IN SYNC")
+    long versions =
+        cluster.members().stream()
+            .map(MemberResponse::version)
+            .filter(version -> !version.isEmpty())
+            .distinct()
+            .count();
+    return Stream.of(
+            "NAME=NODE", "ADDRESS", "STATUS=STATE", "VERSION", "PARTITIONS", "LOAD", "IN SYNC")
+        .filter(column -> versions > 1 || !column.equals("VERSION"))
         .filter(column -> !cluster.groups().isEmpty() || !column.equals("IN SYNC"))
         .toArray(String[]::new);
   }

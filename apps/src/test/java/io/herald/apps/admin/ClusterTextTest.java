@@ -10,6 +10,7 @@ import io.herald.cluster.membership.ClusterLayout.Replica;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.http.response.ClusterResponse;
+import io.herald.http.response.ClusterResponse.Format;
 import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MemberResponse;
@@ -41,6 +42,20 @@ class ClusterTextTest {
         .containsExactly(1, 0, 1);
     assertThat(cluster.inSyncReplicas()).hasValue(2);
     assertThat(text(cluster)).contains("FAILURES TOLERATED", "Raft group 1 is under-replicated");
+  }
+
+  @Test
+  void theStatusSaysWhetherARollbackIsPossible() {
+    ClusterResponse cluster = cluster("abc", List.of(), group(1, "abc"));
+
+    assertThat(text(cluster.withFormat(Optional.of(new Format(4, 4, 5, "1.0", List.of("c:1"))))))
+        .contains("Data format 4 is on. A rollback to 1.0 is possible until format 5 turns on.")
+        .contains("waits until these nodes are upgraded and reachable: c.");
+    for (int inUse : List.of(4, 5)) {
+      assertThat(text(cluster.withFormat(Optional.of(new Format(inUse, 5, 5, "1.1", List.of())))))
+          .contains(
+              "format " + inUse + " is on. A rollback to a release before 1.1 is not possible.");
+    }
   }
 
   @Test

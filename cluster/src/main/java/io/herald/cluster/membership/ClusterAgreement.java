@@ -20,14 +20,16 @@ public final class ClusterAgreement {
   private static final String WITHOUT = "without";
   private static final String VERSION = "version";
 
-  /** The oldest data format that a node reads. It must match, because replicas copy data files. */
+  /**
+   * Release 1.0 knows no {@link FormatState}, but does not join a node that has another value for
+   * this key than its own. Later releases therefore send it once their store is too new for 1.0.
+   */
   private static final String FORMAT = "oldest-data-format";
 
   private static final List<String> POINTS =
       List.of(
           "cluster-name",
           VERSION,
-          FORMAT,
           "store",
           "cassandra-keyspace",
           "lease-duration",
@@ -48,7 +50,6 @@ public final class ClusterAgreement {
     Map<String, Object> values = new LinkedHashMap<>();
     values.put(PATH + "cluster-name", settings.cluster().clusterName());
     values.put(PATH + VERSION, series(HeraldVersion.HERALD_VERSION));
-    values.put(PATH + FORMAT, "3");
     values.put(PATH + "store", settings.store().store().name().toLowerCase(Locale.ROOT));
     shared(settings).forEach((point, value) -> values.put(PATH + point, value));
     values.put(
@@ -89,10 +90,14 @@ public final class ClusterAgreement {
     return differences.isEmpty() ? differences(List.of(SCHEMA_ID), theirs, own) : differences;
   }
 
-  /** A node's {@link #values} with the ID of its cluster. */
-  static Map<String, String> with(Map<String, String> values, Optional<String> clusterId) {
+  /** A node's {@link #values} with the ID of its cluster, and the format of its store. */
+  static Map<String, String> with(
+      Map<String, String> values, Optional<String> clusterId, Optional<FormatState> formats) {
     Map<String, String> all = new LinkedHashMap<>(values);
     clusterId.ifPresent(id -> all.put(CLUSTER_ID, id));
+    formats
+        .filter(own -> own.allowed() > FormatState.UNANNOUNCED.readable())
+        .ifPresent(own -> all.put(FORMAT, own.allowed() + " (upgrade this node)"));
     return all;
   }
 

@@ -117,6 +117,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
    * @param isUnsettled whether the sender asks all nodes to postpone balancing
    * @param settings empty unless the store is shared
    * @param site empty unless the store is replicated
+   * @param formats empty unless the store is shared
    */
   record Greeting(
       NodeId from,
@@ -132,7 +133,12 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       List<PublishUsage> usage,
       boolean isUnsettled,
       Optional<DataSettings> settings,
-      Optional<SiteState.Report> site) {}
+      Optional<SiteState.Report> site,
+      Optional<FormatState> formats) {
+    FormatState formatState() {
+      return formats.orElse(FormatState.UNANNOUNCED);
+    }
+  }
 
   /** A message sent over the data connection, to open it and to test that it is not stuck. */
   record DataProbe(String address) implements Command, NodeMessage {}
@@ -319,7 +325,12 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         publish();
       }
     } else {
-      accept(peer, greeting);
+      setup
+          .shared()
+          .formats()
+          .flatMap(own -> own.conflictWith(greeting.formatState()))
+          .ifPresentOrElse(
+              conflict -> reject(peer, greeting, conflict), () -> accept(peer, greeting));
     }
     // Reply at once if the peer does not know yet that this node receives its heartbeats.
     if (greeting.seenRun() != setup.self().incarnation() || (!wasHeard && isHeard(peer))) {
@@ -359,7 +370,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   private Map<String, String> agreement() {
-    return ClusterAgreement.with(configured, setup.shared().clusterId());
+    return ClusterAgreement.with(configured, setup.shared().clusterId(), setup.shared().formats());
   }
 
   private Optional<String> otherCluster(Greeting greeting) {
@@ -563,11 +574,13 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private void compareSettings() {
     Map<Endpoint, DataSettings> others = new HashMap<>();
     Map<Endpoint, SiteState.Report> sites = new HashMap<>();
+    Map<Endpoint, FormatState> formats = new HashMap<>();
     List<String> warnings = new ArrayList<>();
     peers.forEach(
         (address, peer) -> {
           if (isInSameCluster(peer)) {
             Endpoint node = Endpoint.parse(ClusterView.endpoint(address));
+            formats.put(node, peer.greeting().formatState());
             peer.greeting().settings().ifPresent(its -> others.put(node, its));
             peer.greeting().site().ifPresent(its -> sites.put(node, its));
           } else if (peer.isRejected() && !peer.isSilentFor(failureAfter, now)) {
@@ -576,6 +589,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         });
     setup.shared().received(others);
     setup.shared().receivedSites(sites);
+    setup.shared().receivedFormats(formats, Set.copyOf(remembered.keySet()));
     setup.warnings().accept(warnings);
   }
 
@@ -645,7 +659,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
             setup.usage().get().map(PublishUsage.Exchange::own).orElse(List.of()),
             !setup.isSettled().getAsBoolean(),
             setup.shared().settings(),
-            setup.shared().site());
+            setup.shared().site(),
+            setup.shared().formats());
     peer.heartbeats()
         .next(greeting, gossip.counterValues(), isReachable(peer), now)
         .ifPresent(peer.actor()::tell);

@@ -4,6 +4,7 @@ import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /** The state that nodes with a shared store compare through heartbeats. No method may block. */
 public interface SharedState {
@@ -29,4 +30,15 @@ public interface SharedState {
 
   /** Like {@link #received}, for the {@link #site} of the other nodes. */
   default void receivedSites(Map<Endpoint, SiteState.Report> others) {}
+
+  default Optional<FormatState> formats() {
+    return Optional.empty();
+  }
+
+  /**
+   * Like {@link #received}, for the {@link #formats} of the other nodes.
+   *
+   * @param listed the other nodes in the member list, including the unreachable ones
+   */
+  default void receivedFormats(Map<Endpoint, FormatState> others, Set<Endpoint> listed) {}
 }

@@ -8,6 +8,7 @@ import io.herald.config.Settings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -78,10 +79,14 @@ class ClusterAgreementTest {
   }
 
   @Test
-  void aNodeThatMayHaveDataInAnotherFormatIsRejected() {
-    Config other = replica("").withoutPath("herald.cluster-agreement.oldest-data-format");
-    assertThat(joins(replica(""), other)).isFalse();
-    assertThat(told).containsExactly("oldest-data-format is 3 here and unknown there");
+  void theFirstReleaseIsToldOfAFormatOnlyOnceItCannotReadIt() {
+    assertThat(announced(new FormatState(5, 4, 4))).isEmpty();
+    assertThat(announced(new FormatState(5, 5, 4)))
+        .containsExactly(Map.entry("oldest-data-format", "5 (upgrade this node)"));
+  }
+
+  private static Map<String, String> announced(FormatState state) {
+    return ClusterAgreement.with(Map.of(), Optional.empty(), Optional.of(state));
   }
 
   private static Config ofVersion(String series) {

@@ -107,6 +107,7 @@ class HeartbeatsTest {
         List.of(),
         false,
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 }

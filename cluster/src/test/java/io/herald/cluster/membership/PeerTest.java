@@ -110,6 +110,7 @@ class PeerTest {
         List.of(),
         false,
         Optional.empty(),
+        Optional.empty(),
         Optional.empty());
   }
 

@@ -1,6 +1,7 @@
 package io.herald.cluster.membership;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
@@ -37,11 +38,17 @@ class PeersTest {
   private final AtomicReference<Optional<String>> ownCluster =
       new AtomicReference<>(Optional.empty());
   private Optional<String> otherCluster = Optional.empty();
+  private volatile FormatState ownFormats = new FormatState(5, 4, 4);
   private final SharedState shared =
       new SharedState() {
         @Override
         public Optional<String> clusterId() {
           return ownCluster.get();
+        }
+
+        @Override
+        public Optional<FormatState> formats() {
+          return Optional.of(ownFormats);
         }
       };
   private final ActorTestKit kit =
@@ -107,6 +114,17 @@ class PeersTest {
     left.receiveMessage(Duration.ofMillis(Await.limitMillis()));
   }
 
+  @Test
+  void aNodeThatCannotReadTheStoreIsRejected(@TempDir Path directory) throws Exception {
+    ownFormats = new FormatState(5, 5, 5);
+    var setup = setup(directory, members -> {}, Set::of);
+    ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
+    greetUntil(peers, setup.agreed()::isDone);
+
+    assertThatThrownBy(setup.agreed()::join).hasMessageContaining("format 5 here");
+    assertThat(registry.listed).doesNotContain(OTHER);
+  }
+
   private void greetUntil(ActorRef<Peers.Command> peers, BooleanSupplier condition)
       throws Exception {
     Await.until(
@@ -151,7 +169,9 @@ class PeersTest {
         OTHER,
         "1.0.0",
         ClusterAgreement.with(
-            ClusterAgreement.values(kit.system().settings().config()), otherCluster),
+            ClusterAgreement.values(kit.system().settings().config()),
+            otherCluster,
+            Optional.empty()),
         NodeProfile.UNKNOWN,
         hears,
         SELF.incarnation(),
@@ -161,6 +181,7 @@ class PeersTest {
         List.of(),
         List.of(),
         false,
+        Optional.empty(),
         Optional.empty(),
         Optional.empty());
   }

@@ -33,6 +33,7 @@ import java.util.stream.Stream;
  * @param warnings about settings that differ, other clusters, and repairs or removals that cannot
  *     proceed
  * @param site empty with Cassandra, and if the node stores nothing
+ * @param format empty if the node stores nothing, or runs release 1.0
  */
 @JsonInclude(JsonInclude.Include.NON_ABSENT)
 public record ClusterResponse(
@@ -43,7 +44,8 @@ public record ClusterResponse(
     List<ClusterLayout.Node> nodes,
     List<GroupResponse> groups,
     List<String> warnings,
-    Optional<Site> site) {
+    Optional<Site> site,
+    Optional<Format> format) {
   private static final int REPLICATION_FACTOR = 3;
   private static final int STALLED_SECONDS = 60;
   private static final String LINK_ADVICE =
@@ -110,13 +112,34 @@ public record ClusterResponse(
     }
   }
 
+  /**
+   * The data format of the shared store, or of this node with the embedded store.
+   *
+   * @param allowed the newest format that the store may contain; it is in use moments later
+   * @param newest the newest format that this node reads
+   * @param oldestRelease the oldest major and minor version to which a node can be rolled back
+   * @param waitingFor the cluster addresses of the nodes that keep the newest format from being
+   *     turned on, because they are unreachable or cannot read it
+   */
+  public record Format(
+      int inUse, int allowed, int newest, String oldestRelease, List<String> waitingFor) {}
+
   public ClusterResponse {
     members = List.copyOf(members);
   }
 
   /** Describes a cluster without Raft groups. */
   public ClusterResponse(String cluster, String self, String leader, List<MemberResponse> members) {
-    this(cluster, self, leader, members, List.of(), List.of(), List.of(), Optional.empty());
+    this(
+        cluster,
+        self,
+        leader,
+        members,
+        List.of(),
+        List.of(),
+        List.of(),
+        Optional.empty(),
+        Optional.empty());
   }
 
   /**
@@ -150,17 +173,22 @@ public record ClusterResponse(
     // Without the metadata group, its last warnings are stale, and their advice cannot be followed.
     List<String> current = described.get(0).problem().isEmpty() ? layout.warnings() : List.of();
     return new ClusterResponse(
-        cluster, self, leader, registered, layout.nodes(), described, current, site);
+        cluster, self, leader, registered, layout.nodes(), described, current, site, format);
   }
 
   /** Adds warnings, which are more urgent than the existing ones. */
   public ClusterResponse withWarnings(List<String> more) {
     List<String> all = Stream.concat(more.stream(), warnings.stream()).toList();
-    return new ClusterResponse(cluster, self, leader, members, nodes, groups, all, site);
+    return new ClusterResponse(cluster, self, leader, members, nodes, groups, all, site, format);
   }
 
   public ClusterResponse withSite(Optional<Site> state) {
-    return new ClusterResponse(cluster, self, leader, members, nodes, groups, warnings, state);
+    return new ClusterResponse(
+        cluster, self, leader, members, nodes, groups, warnings, state, format);
+  }
+
+  public ClusterResponse withFormat(Optional<Format> data) {
+    return new ClusterResponse(cluster, self, leader, members, nodes, groups, warnings, site, data);
   }
 
   public Optional<Backup> lastBackup() {
@@ -170,7 +198,7 @@ public record ClusterResponse(
   /** This response for a caller that may not see all topics. */
   public ClusterResponse withoutTopics() {
     List<GroupResponse> bare = groups.stream().map(GroupResponse::withoutTopics).toList();
-    return new ClusterResponse(cluster, self, leader, members, nodes, bare, warnings, site);
+    return new ClusterResponse(cluster, self, leader, members, nodes, bare, warnings, site, format);
   }
 
   /** The member at a cluster address. */

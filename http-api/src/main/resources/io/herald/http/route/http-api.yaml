@@ -1771,6 +1771,14 @@ schemas:
       groups: RaftGroup[] Empty unless the store is replicated.
       warnings: string[] Why repairs or removals cannot proceed.
       site?: Site Absent with Cassandra.
+      format?: DataFormat Absent if the node stores nothing.
+  DataFormat:
+    fields:
+      in_use: integer The data format that this node writes.
+      allowed: integer The newest format that the store may contain. It is in use moments later.
+      newest: integer The newest format that this node reads.
+      oldest_release: string The oldest major and minor version to which a node can be rolled back.
+      waiting_for: string[] The cluster addresses of the nodes that keep the newest format from being turned on, because they are unreachable or cannot read it.
   Site:
     fields:
       frozen: boolean Whether a freeze has been started.

@@ -4,8 +4,11 @@ import io.herald.multijvm.faults.Scenario.Step;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.history.Limits;
 import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import io.herald.testkit.Volume;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -75,12 +78,22 @@ final class PowerFaults {
 
   private PowerFaults() {}
 
+  private static boolean isCompressed(Path file) {
+    try (InputStream in = Files.newInputStream(file)) {
+      return new String(in.readNBytes(8), StandardCharsets.ISO_8859_1).equals("HERALDZS");
+    } catch (IOException deleted) {
+      return false;
+    }
+  }
+
   /** Injects a fault while channels are changing, and cuts the power if it is still on. */
   private static Step cutAfter(String name, Step harm) {
     return stage -> {
       try (ChannelChanges changes = ChannelChanges.begin(stage)) {
-        Path format = node(stage).dataPath().resolve("format");
-        Await.until("a segment is compressed", () -> Files.readString(format), "4\n"::equals);
+        Path journal = node(stage).dataPath().resolve("journal");
+        Await.until(
+            "a segment is compressed",
+            () -> LiveFiles.below(journal).anyMatch(PowerFaults::isCompressed));
         stage.go(200, 1500);
         stage.during(
             "power cut after " + name,

@@ -1,8 +1,10 @@
 package io.herald.multijvm.faults;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.common.format.DataFormat;
 import io.herald.multijvm.faults.harness.ClusterNode;
 import io.herald.multijvm.faults.harness.ClusterShape;
 import io.herald.multijvm.faults.harness.TestCluster;
@@ -12,6 +14,7 @@ import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.PreviousBuild;
 import io.herald.multijvm.harness.StartsCluster;
 import io.herald.testkit.Await;
+import io.herald.testkit.LiveFiles;
 import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.List;
@@ -19,12 +22,16 @@ import java.util.function.Predicate;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Upgrades a replicated cluster from the {@link PreviousBuild} under load, with one rollback. */
+/**
+ * Upgrades a replicated cluster from the {@link PreviousBuild} under load, with a rollback before
+ * its new format is on.
+ */
 @Tag("long")
 @HeraldOnly("has no replication")
 @StartsCluster
 class RollingUpgradeTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
+  private static final int NEWEST = DataFormat.NEWEST.number();
   private static final List<String> THIS_BUILD = List.of();
 
   /** One in each data group, so that every request crosses nodes. */
@@ -41,6 +48,10 @@ class RollingUpgradeTest {
       for (ClusterNode node : cluster.nodes()) {
         assertThat(node.logOfAllLives().lines()).noneMatch(line -> line.contains("serializ"));
       }
+      ClusterNode last = cluster.nodes().get(2);
+      last.stop();
+      last.install(upgrade.previous());
+      assertThatThrownBy(last::start).hasMessageContaining("has format " + NEWEST);
     }
   }
 
@@ -66,8 +77,24 @@ class RollingUpgradeTest {
       replace(stage, 0, THIS_BUILD);
       replace(stage, 1, THIS_BUILD);
       operate(stage, "upgraded");
+      List<ClusterNode> nodes = stage.cluster().nodes();
+      JsonNode format = nodes.get(0).lookup().get("/cluster").json().get("format");
+      assertThat(format.get("allowed").asInt()).isLessThan(NEWEST);
+      assertThat(format.get("waiting_for"))
+          .map(JsonNode::asText)
+          .contains(nodes.get(2).clusterAddress());
       replace(stage, 1, previous);
       operate(stage, "rolled-back");
+      replace(stage, 2, THIS_BUILD);
+      replace(stage, 1, THIS_BUILD);
+      for (ClusterNode node : nodes) {
+        expect(node.lookup(), "/cluster", json -> json.at("/format/in_use").asInt() == NEWEST);
+      }
+      stage.go(300, 1500);
+      assertThat(
+              LiveFiles.containing(
+                  nodes.get(0).dataPath().resolve("journal"), "CursorAdvanced@" + NEWEST))
+          .isNotEmpty();
     }
   }
 

@@ -20,6 +20,7 @@ import akka.event.LoggingAdapter;
 import akka.serialization.SerializerWithStringManifest;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.common.format.DataFormat;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.RecordSerializer;
 import java.io.IOException;
@@ -202,7 +203,7 @@ public final class SimulatedAkka {
 
   /** Reports each event and snapshot that is about to be stored. */
   public static final class ObservedRecords extends SerializerWithStringManifest {
-    private final RecordSerializer real = new RecordSerializer();
+    private final RecordSerializer real = new RecordSerializer(() -> DataFormat.NEWEST);
     private final SimulatedNode node = SimulatedNode.starting();
 
     @Override

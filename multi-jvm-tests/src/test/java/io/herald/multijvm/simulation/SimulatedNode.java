@@ -28,6 +28,7 @@ import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
@@ -209,7 +210,7 @@ public final class SimulatedNode {
     Settings settings = loaded.settings();
     sockets = new SimulatedSockets(host, tuning.loops());
     disk.mount(host, this::kill);
-    DataDirectory data = DataDirectory.open(disk.path());
+    DataDirectory data = openDirectory();
     replicas = world.raft.map(network -> replication(network, settings));
     ActorSystemSetup setup =
         ActorSystemSetup.create(
@@ -248,6 +249,17 @@ public final class SimulatedNode {
       await(store.findMissing());
       await(broker.findStoredTopics());
       listen(loaded);
+    }
+  }
+
+  /** Every simulated node has this release, so they all write its newest format. */
+  private DataDirectory openDirectory() {
+    DataDirectory data = DataDirectory.open(disk.path());
+    try {
+      data.allow(DataFormat.NEWEST);
+      return data;
+    } catch (IOException failure) {
+      throw new UncheckedIOException(failure);
     }
   }
 

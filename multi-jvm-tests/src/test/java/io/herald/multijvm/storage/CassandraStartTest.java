@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.datastax.oss.driver.api.core.CqlSession;
+import io.herald.common.format.DataFormat;
 import io.herald.multijvm.harness.FailedStart;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HeraldTool;
@@ -87,10 +88,17 @@ class CassandraStartTest {
         assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(other);
         assertThatThrownBy(checks::run).hasMessageContaining(other);
       }
+      setVersion(session, "events", DataFormat.NEWEST.number() + 1);
+      assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining("later release");
+      assertThatThrownBy(checks::run).hasMessageContaining("later release");
       session.execute("DELETE FROM " + keyspace + ".schema_version WHERE part = 'events'");
       String unnumbered = " has data without a format number, but this release reads format 2";
       assertThatThrownBy(checks::run).hasMessageContaining(unnumbered);
       assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(unnumbered);
+
+      schema.allow(DataFormat.V5);
+      schema.apply(1);
+      assertThat(schema.format()).as("applying the schema lowers nothing").isEqualTo(DataFormat.V5);
     }
   }
 

@@ -6,6 +6,8 @@ import com.datastax.oss.driver.api.core.DriverException;
 import com.datastax.oss.driver.api.core.DriverTimeoutException;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.metadata.schema.KeyspaceMetadata;
+import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -21,8 +23,11 @@ public final class CassandraSchema {
   /** The version of the tables that this release needs. */
   public static final int VERSION = 1;
 
-  /** The event format. It increases when a release cannot read its predecessor's events. */
+  /** How a keyspace records {@link DataFormat#V4}. It records later formats by their numbers. */
   private static final int EVENT_FORMAT = 2;
+
+  /** A write time beyond any clock, so that applying the schema again cannot lower the format. */
+  private static final long RAISED_MICROS = 1L << 62;
 
   private static final String VERSION_TABLE = "schema_version";
   private static final String TABLES = "herald";
@@ -60,6 +65,21 @@ public final class CassandraSchema {
     List<Row> rows =
         connection.rows("SELECT version FROM " + keyspace + ".schema_version WHERE part = ?", part);
     return rows.isEmpty() ? OptionalInt.empty() : OptionalInt.of(rows.get(0).getInt("version"));
+  }
+
+  /** The newest format that the keyspace may contain. Blocks. */
+  public DataFormat format() throws LaterFormatException {
+    return format(versionOf(EVENTS));
+  }
+
+  private DataFormat format(OptionalInt recorded) throws LaterFormatException {
+    return DataFormat.of(recorded.orElse(EVENT_FORMAT), "keyspace " + keyspace);
+  }
+
+  /** Raises the {@link #format()} above format 4. Of concurrent writes, the highest one stays. */
+  public void allow(DataFormat format) {
+    long micros = RAISED_MICROS + format.number();
+    execute(writeVersion(keyspace, EVENTS, format.number()) + " USING TIMESTAMP " + micros);
   }
 
   /** A globally unique ID for the keyspace: that of its version table, which must exist. */
@@ -159,6 +179,13 @@ public final class CassandraSchema {
   /** Rejects events in another format, which could be misread. */
   private void checkEvents() throws CassandraException {
     OptionalInt found = versionOf(EVENTS);
+    try {
+      if (format(found) != DataFormat.V4) {
+        return;
+      }
+    } catch (LaterFormatException later) {
+      throw new CassandraException(later.getMessage(), later);
+    }
     if (found.isEmpty() || found.getAsInt() != EVENT_FORMAT) {
       throw new CassandraException(
           "keyspace "

@@ -78,6 +78,8 @@ public final class DataDirectory implements AutoCloseable {
           "cluster-settings.json.tmp",
           "commit",
           FORMAT_FILE,
+          "format-in-use.json",
+          "format-in-use.json.tmp",
           "history",
           "journal",
           LOCK,

@@ -23,6 +23,7 @@ import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.disk.ReplicaRestarter;
 import io.herald.persistence.replicated.disk.StartupDiskCheck;
 import io.herald.persistence.replicated.membership.Admission;
+import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.DiskIdentity.Cluster;
@@ -59,6 +60,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * The replicas of the store across the cluster, as seen from this node. Topics and partitions are
@@ -362,6 +364,14 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   /** The nodes that are neither leaving nor replaced; empty before joining. Does not block. */
   public Set<Endpoint> activeNodes() {
     return components.identity.current().map().map(ClusterMap::activeNodes).orElse(Set.of());
+  }
+
+  /** Like {@link #activeNodes}, with those that are leaving or have been replaced. */
+  public Set<Endpoint> registeredNodes() {
+    return components.identity.current().map().stream()
+        .flatMap(map -> map.nodes().stream())
+        .map(Assignment.Node::address)
+        .collect(Collectors.toSet());
   }
 
   /** The cluster's nodes and groups, as of up to a few seconds ago. Does not block. */
