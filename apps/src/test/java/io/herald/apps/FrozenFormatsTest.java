@@ -3,8 +3,10 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.typed.ActorRef;
+import io.herald.common.format.DataFormat;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
+import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
@@ -26,12 +28,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Compares the records that nodes exchange or store with {@code frozen-formats.txt}, and permits
- * only the changes that CONTRIBUTING.md allows. Golden files cover the encodings themselves. Before
- * a release, {@code -Dherald.freeze=true} adds the permitted changes to the file.
+ * Compares the records that nodes exchange or store with those of each {@link DataFormat}. {@code
+ * frozen-formats.txt} lists them for format 4, and each later format has a file with the lines that
+ * it changes. Golden files cover the encodings themselves. {@code -Dherald.freeze=true} writes the
+ * file of a new format.
  */
 class FrozenFormatsTest {
-  private static final Path FILE = Path.of("src/test/resources/frozen-formats.txt");
   private static final String HERALD = "io.herald.";
 
   /** What {@code BrokerSerializer} sends in place of classes that are not records. */
@@ -48,6 +50,7 @@ class FrozenFormatsTest {
   /** On the Raft port, in files, and between a console and the other nodes. */
   private static final String JSON =
       """
+      apps.FormatAgreement$Saved
       cluster.membership.RecoveryReport
       cluster.membership.SiteState
       console.AuditTrail$Entry
@@ -106,26 +109,24 @@ class FrozenFormatsTest {
       lookup.registry.ReplicatedPart$PartKey#PREFIX
       persistence.RecordSerializer#IDENTIFIER
       persistence.replicated.peer.Responses#FAILED
+      persistence.replicated.ratis.transport.RaftConnections#VERSION
       persistence.replicated.ratis.transport.RaftConnections#WRONG_NODE
       """;
 
-  /** How a type's list of components or constants may change. */
+  /** How a type's list of components or constants may change. Nothing is ever removed. */
   private enum Rule {
-    /** Components are found by name, and a missing one needs a default. */
-    NAMED(".*:(byte|int|long|double|boolean|Optional<.*)"),
+    /** Components are found by name. Readers ignore an unknown one, and need a default. */
+    NAMED,
     /** Components are found by position, and an empty one is not written. */
-    STORED(".*:.*"),
+    STORED,
     /** Values are found by name, and all have a default. */
-    SETTINGS(".*:.*"),
-    EXACT("");
+    SETTINGS,
+    /** Positions or digests are exchanged. */
+    EXACT;
 
-    private final String addition;
+    private static final String WITH_DEFAULT = ".*:(byte|int|long|double|boolean|Optional<.*)";
 
-    Rule(String addition) {
-      this.addition = addition;
-    }
-
-    boolean allows(String frozen, String current) {
+    boolean allows(String frozen, String current, boolean hasNewFormat) {
       List<String> before = Pattern.compile(" ").splitAsStream(frozen).toList();
       List<String> now = Pattern.compile(" ").splitAsStream(current).toList();
       boolean isOrdered = this == STORED || this == EXACT;
@@ -133,7 +134,11 @@ class FrozenFormatsTest {
               || (isOrdered
                   ? Collections.indexOfSubList(now, before) == 0
                   : now.containsAll(before)))
-          && now.stream().allMatch(part -> before.contains(part) || part.matches(addition));
+          && now.stream().allMatch(part -> before.contains(part) || mayAdd(part, hasNewFormat));
+    }
+
+    private boolean mayAdd(String part, boolean hasNewFormat) {
+      return this == NAMED && part.contains(":") ? part.matches(WITH_DEFAULT) : hasNewFormat;
     }
   }
 
@@ -146,56 +151,74 @@ class FrozenFormatsTest {
   private final Map<Class<?>, String> manifests = new HashMap<>();
 
   @Test
-  void everyChangeIsCompatibleWithTheLastRelease() throws Exception {
+  void everyChangeIsCompatibleAndHasANewFormat() throws Exception {
     describeAll();
     Map<String, String> frozen = new TreeMap<>();
-    for (String line : Files.readAllLines(FILE)) {
-      String[] sides = line.split(" = ?", 2);
-      frozen.put(sides[0], sides[1]);
-    }
     List<String> problems = new ArrayList<>();
-    frozen.forEach(
-        (key, parts) -> {
-          Rule rule = Rule.valueOf(key.substring(0, key.indexOf(' ')));
-          if (!current.containsKey(key) || !rule.allows(parts, current.get(key))) {
-            problems.add(
-                "%n%s%n  was %s%n  is  %s"
-                    .formatted(key, parts, current.getOrDefault(key, "gone")));
-          }
-        });
-    described.forEach(
-        (key, type) -> {
-          if (manifests.containsKey(type) && !frozen.containsKey(key)) {
-            problems.add("%nnew: %s".formatted(line(key)));
-          }
-        });
-    assertThat(problems).as("see \"Change a format\" in CONTRIBUTING.md").isEmpty();
-    if (Boolean.getBoolean("herald.freeze")) {
-      Files.write(FILE, current.keySet().stream().map(this::line).toList());
+    for (DataFormat format : DataFormat.values()) {
+      for (String line : frozenLines(format, frozen)) {
+        String[] sides = line.split(" = ?", 2);
+        frozen.put(sides[0], sides[1]);
+      }
+      frozen.forEach(
+          (key, parts) -> {
+            if (!current.containsKey(key)
+                || !rule(key).allows(parts, current.get(key), format != DataFormat.NEWEST)) {
+              problems.add(
+                  "%n%s%n  is in format %s: %s%n  is now: %s"
+                      .formatted(key, format.number(), parts, current.getOrDefault(key, "gone")));
+            }
+          });
     }
+    for (String key : current.keySet()) {
+      boolean isIgnorable = rule(key) == Rule.NAMED && !manifests.containsKey(described.get(key));
+      if (!frozen.containsKey(key) && !isIgnorable) {
+        problems.add("%nis in no format: %s".formatted(line(key)));
+      }
+    }
+    assertThat(problems).as("see \"Change a format\" in CONTRIBUTING.md").isEmpty();
+  }
+
+  private static Rule rule(String key) {
+    return Rule.valueOf(key.substring(0, key.indexOf(' ')));
+  }
+
+  /** Never replaces a file. */
+  private List<String> frozenLines(DataFormat format, Map<String, String> earlier)
+      throws IOException {
+    String suffix = format == DataFormat.OLDEST ? "" : "-" + format.number();
+    Path file = Path.of("src/test/resources/frozen-formats" + suffix + ".txt");
+    if (Boolean.getBoolean("herald.freeze") && Files.notExists(file)) {
+      Stream<String> changed =
+          current.keySet().stream().filter(key -> !current.get(key).equals(earlier.get(key)));
+      Files.write(file, changed.map(this::line).toList());
+    }
+    return Files.readAllLines(file);
   }
 
   @ParameterizedTest
   @CsvSource({
-    "NAMED, a:int b:String, b:String c:long a:int d:Optional<X> e:boolean, true",
-    "NAMED, '', a:int, true",
-    "NAMED, '', a:String, false",
-    "NAMED, a:int, a:int b:List<X>, false",
-    "NAMED, a:int, a:int b:Long, false",
-    "NAMED, a:int, a:long, false",
-    "NAMED, a:int, b:int, false",
-    "NAMED, a:int b:int, a:int, false",
-    "NAMED, ON OFF, ON OFF AUTO, false",
-    "STORED, a:int, a:int b:List<X>, true",
-    "STORED, a:int b:int, b:int a:int, false",
-    "SETTINGS, a:int, b:String a:int, true",
-    "SETTINGS, ON OFF, ON OFF AUTO, false",
-    "EXACT, a:int, a:int b:int, false",
-    "EXACT, ON OFF, OFF ON, false"
+    "NAMED, a:int b:String, b:String c:long a:int d:Optional<X> e:boolean, true, true",
+    "NAMED, '', a:int, true, true",
+    "NAMED, '', a:String, false, false",
+    "NAMED, a:int, a:int b:List<X>, false, false",
+    "NAMED, a:int, a:int b:Long, false, false",
+    "NAMED, a:int, a:long, false, false",
+    "NAMED, a:int, b:int, false, false",
+    "NAMED, a:int b:int, a:int, false, false",
+    "NAMED, ON OFF, ON OFF AUTO, false, true",
+    "STORED, a:int, a:int b:List<X>, false, true",
+    "STORED, a:int b:int, a:int c:int b:int, false, false",
+    "STORED, a:int b:int, b:int a:int, false, false",
+    "SETTINGS, a:int, b:String a:int, false, true",
+    "SETTINGS, ON OFF, ON OFF AUTO, false, true",
+    "EXACT, a:int, a:int b:int, false, true",
+    "EXACT, ON OFF, OFF ON, false, false"
   })
-  void onlyAdditionsWithADefaultAreCompatible(
-      Rule rule, String before, String now, boolean isAllowed) {
-    assertThat(rule.allows(before, now)).isEqualTo(isAllowed);
+  void onlyAdditionsAreCompatibleAndMostNeedANewFormat(
+      Rule rule, String before, String now, boolean inSameFormat, boolean inNewFormat) {
+    assertThat(rule.allows(before, now, false)).isEqualTo(inSameFormat);
+    assertThat(rule.allows(before, now, true)).isEqualTo(inNewFormat);
   }
 
   @Test
