@@ -84,6 +84,7 @@ class LaterFormatTest {
         Stream.of(
             new Row("format", file -> write(file, "99\n")),
             new Row("cluster-settings.json", JSON),
+            new Row("format-in-use.json", JSON),
             new Row("site-state.json", JSON),
             new Row("raft/membership.json", JSON),
             new Row("commit/1.commit", commitFile(version(2))),
