@@ -7,6 +7,7 @@ import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -94,6 +95,23 @@ class BackupCommandTest {
       ids.add(nextId(new NodeUnderTest(restored)));
     }
     assertThat(ids).hasSize(3);
+  }
+
+  @Test
+  void noCommandChangesOrMisjudgesALaterBackup() throws Exception {
+    byte[] later = ByteBuffer.allocate(99).put("HERALDBK".getBytes(UTF_8)).putInt(99).array();
+    Path file = Files.write(directory.resolve("later"), later);
+    Path target = directory.resolve("target");
+
+    assertThat(
+            List.of(
+                run("restore", file.toString(), "--data-path=" + target),
+                run("verify", "--backup=" + file),
+                run("backup", file.toString(), "--list"),
+                run("backup", file.toString())))
+        .allMatch(line -> line.contains("has format 99") && line.contains("a later release"));
+    assertThat(file).hasBinaryContent(later);
+    assertThat(target).doesNotExist();
   }
 
   /** Publishes a message, and stops the node. */

@@ -6,11 +6,9 @@ import io.herald.persistence.backup.BackupStream;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.journal.FileErrors;
-import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintStream;
-import java.nio.file.Files;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.List;
 
@@ -33,6 +31,8 @@ record BackupCheck(PrintStream out, PrintStream err, boolean isJson) {
               "read %s in %s%n",
               TextTable.count(result.topics().size(), "topic"),
               BackupText.describe(result.point()));
+      BackupText.omitted(result, "To check those too, run herald restore with that --archive")
+          .ifPresent((isJson ? err : out)::println);
     } catch (BackupException damaged) {
       damage = List.of(damaged.getMessage());
     } catch (IOException failure) {
@@ -53,8 +53,8 @@ record BackupCheck(PrintStream out, PrintStream err, boolean isJson) {
         return PointCheck.of(destination, BackupText.progress("checked", err));
       }
     }
-    try (InputStream file = new BufferedInputStream(Files.newInputStream(Path.of(location)))) {
-      return PointCheck.of(new BackupStream(file), true, BackupText.progress("checked", err));
+    try (FileChannel file = FileChannel.open(Path.of(location))) {
+      return PointCheck.of(BackupStream.of(file), true, BackupText.progress("checked", err));
     }
   }
 }

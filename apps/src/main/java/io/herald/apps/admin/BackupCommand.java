@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.backup.BackupStream;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Point;
@@ -159,7 +160,10 @@ public final class BackupCommand implements Callable<Integer> {
   private void print(long beganMillis, long endedMillis, long bytes, String flags) {
     out.printf(
         "began %s  ended %s  %s%s%n",
-        BackupText.time(beganMillis), BackupText.time(endedMillis), Human.size(bytes), flags);
+        beganMillis == 0 ? "unknown" : BackupText.time(beganMillis),
+        BackupText.time(endedMillis),
+        Human.size(bytes),
+        flags);
   }
 
   private void follow() throws IOException, InterruptedException {
@@ -216,7 +220,9 @@ public final class BackupCommand implements Callable<Integer> {
     Path unfinished = Files.createTempFile(target.getParent(), target.getFileName() + ".", ".part");
     unfinished.toFile().deleteOnExit(); // also after Ctrl-C
     try (var copy = FileChannel.open(unfinished, StandardOpenOption.WRITE)) {
-      PointCheck.Result result = download(Channels.newOutputStream(copy), site);
+      PointCheck.Result result =
+          download(
+              Channels.newOutputStream(copy), site.filter(id -> !id.equals(Point.UNKNOWN_SITE)));
       copy.force(true);
       Path name = target;
       if (site.isPresent() && !result.damage().isEmpty()) {
@@ -238,6 +244,8 @@ public final class BackupCommand implements Callable<Integer> {
     }
     try (InputStream in = Files.newInputStream(file)) {
       return BackupStream.siteOf(in.readNBytes(BackupStream.START_BYTES_MAX));
+    } catch (LaterFormatException later) {
+      throw new IOException("cannot replace " + file + ": " + later.getMessage(), later);
     }
   }
 

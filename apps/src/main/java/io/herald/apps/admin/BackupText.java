@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.backup.Point;
+import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointSink.Progress;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -9,6 +10,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -27,9 +29,20 @@ final class BackupText {
   }
 
   static String describe(Point point) {
+    if (point.isFileCopy()) {
+      return "the backup of format 4 whose newest record is from " + time(point.endedMillis());
+    }
     return "the %spoint that began at %s and ended at %s"
         .formatted(
             point.isFinal() ? "final " : "", time(point.beganMillis()), time(point.endedMillis()));
+  }
+
+  /** Says that a backup lacks evicted segments, followed by advice; empty if it has them all. */
+  static Optional<String> omitted(PointCheck.Result result, String advice) {
+    String segments = TextTable.count(result.omitted(), "evicted segment");
+    return Optional.of(
+            "the backup leaves %s in the original's archive. %s".formatted(segments, advice))
+        .filter(any -> result.omitted() > 0);
   }
 
   /** Prints progress every few seconds. */

@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.format.LaterFormatException;
 import io.herald.common.text.GoDuration;
 import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.Destination;
@@ -246,6 +247,7 @@ final class ContinuousBackup {
         failure instanceof BackupException known ? Optional.of(known.kind()) : Optional.empty();
     boolean isPermanent =
         kind.isPresent()
+            || LaterFormatException.in(failure).isPresent()
             || (failure.getCause() instanceof NodeException rejected && rejected.isPermanent());
     if (kind.equals(Optional.of(BackupException.Kind.OTHER_SITE))) {
       // A wiped node has forgotten that backups are in use, so it would raise no alert.

@@ -6,6 +6,7 @@ import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
+import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.backup.Restore;
 import io.herald.persistence.backup.RestoredArchive;
 import io.herald.persistence.journal.FileErrors;
@@ -16,7 +17,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
+import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -113,6 +114,7 @@ public final class RestoreCommand implements Callable<Integer> {
           return end(asStandby(new Standby(destination, dataPath, archive, err)));
         }
         PointKey point = destination.select(time);
+        destination.checkFormat(point);
         return restore((topics, directory) -> fromPoint(destination, point, topics, directory));
       }
     } catch (IOException failure) {
@@ -134,7 +136,7 @@ public final class RestoreCommand implements Callable<Integer> {
         !isStandardInput() || (!isStandby && topic == null && at == null),
         "standard input can only be restored with --data-path alone");
     node.require(
-        !archiveOptions.isUsed() || (topic == null && !isStandardInput()),
+        !archiveOptions.isUsed() || (!isStandardInput() && (topic == null || isFileCopy())),
         "--archive cannot be combined with --topic or standard input");
     if (dataPath != null) {
       node.requireNoSecurityFlags("--data-path");
@@ -143,6 +145,15 @@ public final class RestoreCommand implements Callable<Integer> {
 
   private boolean isStandardInput() {
     return location.equals(DestinationOptions.STANDARD_STREAM);
+  }
+
+  /** Whether the backup is one that leaves its evicted segments in the archive. */
+  private boolean isFileCopy() {
+    try (FileChannel file = FileChannel.open(Path.of(location))) {
+      return BackupStream.of(file).isFileCopy();
+    } catch (IOException notABackupFile) {
+      return false;
+    }
   }
 
   private Optional<Instant> time() {
@@ -167,14 +178,10 @@ public final class RestoreCommand implements Callable<Integer> {
   }
 
   private PointCheck.Result fromFile(Set<String> topics, Path directory) throws IOException {
-    if (archive != null) {
-      return Restore.run(
-          Path.of(location), directory, archive, BackupText.progress("restored", err));
-    }
-    try (InputStream backup = isStandardInput() ? in : Files.newInputStream(Path.of(location))) {
-      return Restore.run(
-          new BufferedInputStream(backup), directory, topics, BackupText.progress("restored", err));
-    }
+    Progress progress = BackupText.progress("restored", err);
+    return isStandardInput()
+        ? Restore.run(new BufferedInputStream(in), directory, topics, progress)
+        : Restore.run(Path.of(location), directory, topics, archive, progress);
   }
 
   private PointCheck.Result fromPoint(
@@ -200,6 +207,9 @@ public final class RestoreCommand implements Callable<Integer> {
           PointCheck.Result result = source.restore(topics, directory);
           String using = "reading " + BackupText.describe(result.point());
           Stream.of(using).filter(said::add).forEach(err::println);
+          BackupText.omitted(result, "If they have unfinished messages, add that --archive")
+              .filter(line -> archive == null && said.add(line))
+              .ifPresent(err::println);
           damage.addAll(result.damage());
         },
         err);
@@ -238,6 +248,7 @@ public final class RestoreCommand implements Callable<Integer> {
               + " can delete once herald_archive_pending_bytes is 0 on all of them%n",
           TextTable.count(archive.segments(), "evicted segment"), archive.location());
     }
+    BackupText.omitted(result, "Start the nodes with that --archive").ifPresent(err::println);
     boolean isIntact = result.damage().isEmpty();
     err.println(dataPath + (isIntact ? " is complete" : " lacks the damaged records above"));
     return isIntact ? 0 : 1;

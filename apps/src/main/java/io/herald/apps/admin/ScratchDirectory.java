@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
@@ -15,11 +16,8 @@ final class ScratchDirectory implements AutoCloseable {
   private final Thread atExit = new Thread(this::delete, "herald-scratch-deletion");
   private int directories;
 
-  /** Creates the directory in {@code TMPDIR}, which the JVM itself ignores. */
   ScratchDirectory(PrintStream err) throws IOException {
-    String named = System.getenv().getOrDefault("TMPDIR", "");
-    Path parent = Path.of(named.isEmpty() ? System.getProperty("java.io.tmpdir") : named);
-    this.path = Files.createTempDirectory(parent, "herald-restore-");
+    this.path = Files.createTempDirectory(FileSupport.temporaryDirectory(), "herald-restore-");
     this.err = err;
     Runtime.getRuntime().addShutdownHook(atExit);
   }

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointCheck;
@@ -65,7 +66,9 @@ final class Standby {
           isPromoted = advance(restore, signals);
         } catch (IOException failure) {
           failures.incrementAndGet();
-          log.failed("cannot apply the newest point: " + FileErrors.describe(failure));
+          log.failed(
+              "cannot apply the newest point: " + FileErrors.describe(failure),
+              failure instanceof LaterFormatException);
         }
         var unused = signals.await(isPromoted ? Duration.ZERO : POLL);
       }
@@ -80,14 +83,23 @@ final class Standby {
   private void awaitFirstPoint(StopSignals signals) throws IOException, InterruptedException {
     do {
       try {
-        var unused = destination.select(Optional.empty());
+        checkDestination();
         return;
+      } catch (LaterFormatException later) {
+        throw later;
       } catch (IOException failure) {
         failures.incrementAndGet();
         log.failed("waiting for a point: " + FileErrors.describe(failure));
       }
     } while (!signals.await(POLL));
     throw new IOException("it was stopped before the backup had a point");
+  }
+
+  /** Opening the directory makes it incomplete, so first see that there is a readable point. */
+  private void checkDestination() throws IOException {
+    PointKey newest = destination.select(Optional.empty());
+    destination.checkFormat(newest);
+    var unused = destination.promoted();
   }
 
   private Restore open() throws IOException {
@@ -124,7 +136,7 @@ final class Standby {
 
   /** Fences the original site, and completes the directory at the same point as all others. */
   PointCheck.Result promote() throws IOException {
-    var unused = destination.select(Optional.empty());
+    checkDestination();
     try (Restore restore = openToPromote()) {
       restore.moveTo(destination.promote(), BackupText.progress("restored", err));
       return restore.complete();

@@ -1,5 +1,6 @@
 package io.herald.multijvm.simulation;
 
+import io.herald.common.format.DataFormat;
 import io.herald.http.NodeStatus;
 import io.herald.http.response.HttpError;
 import io.herald.multijvm.simulation.Simulation.Host;
@@ -28,6 +29,11 @@ public final class SimulatedBackups implements NodeStatus.Points {
   /** Tasks take no time, so without pauses hardly anything could happen during a capture. */
   static BackupSource slow(BackupSource source, World world) {
     return new BackupSource() {
+      @Override
+      public DataFormat format() throws IOException {
+        return source.format();
+      }
+
       @Override
       public void checkIsAvailable() {
         source.checkIsAvailable();

@@ -368,7 +368,19 @@ public final class ObjectArchive implements SegmentArchive {
   public LogSource records(String key, long bytes, String persistenceId, long from, long to) {
     checkKey(key);
     var ranges = new RangeReader(shared, key, bytes);
-    var records = new LogBundleReader(system, ranges, persistenceId, from, to);
+    var records = new LogBundleReader(ranges, persistenceId, from, to);
+    return records(
+        ranges,
+        records,
+        copy -> Workers.await(run(checks, Operation.READ, key, copy).toCompletableFuture()));
+  }
+
+  /** Runs a read with a timeout, and names the object if it fails. */
+  interface Reads {
+    boolean await(IoCallable<Boolean> read) throws IOException;
+  }
+
+  static LogSource records(RangeReader ranges, LogBundleReader records, Reads reads) {
     return new LogSource() {
       @Override
       public boolean read(RecordBlocks.Writer target) throws IOException {
@@ -380,7 +392,7 @@ public final class ObjectArchive implements SegmentArchive {
                 throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
               }
             };
-        return Workers.await(run(checks, Operation.READ, key, copy).toCompletableFuture());
+        return reads.await(copy);
       }
 
       @Override

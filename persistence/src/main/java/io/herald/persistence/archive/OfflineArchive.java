@@ -2,9 +2,12 @@ package io.herald.persistence.archive;
 
 import com.typesafe.config.ConfigFactory;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.common.file.IoCallable;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.journal.FileErrors;
+import io.herald.persistence.journal.LogBundleReader;
+import io.herald.persistence.journal.LogSource;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -46,10 +49,19 @@ public final class OfflineArchive implements AutoCloseable {
 
   /** Like {@link SegmentArchive#verify}, but blocks. */
   public void verify(String key, long bytes, String persistenceId) throws ArchiveException {
+    var unused = await(key, () -> ObjectArchive.verify(shared, key, bytes, persistenceId));
+  }
+
+  /** Like {@link SegmentArchive#records}. */
+  public LogSource records(String key, long bytes, String persistenceId, long from, long to) {
+    var ranges = new RangeReader(shared, key, bytes);
+    var records = new LogBundleReader(ranges, persistenceId, from, to);
+    return ObjectArchive.records(ranges, records, read -> await(key, read));
+  }
+
+  private <T> T await(String key, IoCallable<T> read) throws ArchiveException {
     try {
-      var unused =
-          Workers.await(
-              reads.submit(() -> ObjectArchive.verify(shared, key, bytes, persistenceId)));
+      return Workers.await(reads.submit(read));
     } catch (IOException e) {
       Kind kind = e instanceof ArchiveException known ? known.kind() : Kind.UNAVAILABLE;
       throw new ArchiveException(

@@ -10,14 +10,19 @@ import java.util.Optional;
 
 /** The records of an evicted segment, without those that an operator has declared lost. */
 final class ArchivedSource implements LogSource {
-  private final Optional<SegmentArchive> archive;
+  private final Optional<Reader> archive;
   private final ListedSegment segment;
   private final OffsetRanges events;
   private int range;
   private LogSource reading; // null between two ranges
   private String damage = "";
 
-  ArchivedSource(Optional<SegmentArchive> archive, ListedSegment segment) {
+  /** See {@link SegmentArchive#records}. */
+  interface Reader {
+    LogSource records(String key, long bytes, String persistenceId, long from, long to);
+  }
+
+  ArchivedSource(Optional<Reader> archive, ListedSegment segment) {
     this.archive = archive;
     this.segment = segment;
     this.events = segment.archived().loss().intactEvents(1);

@@ -2,6 +2,7 @@ package io.herald.persistence.backup;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.format.DataFormat;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.backup.Frames.FrameType;
 import io.herald.persistence.journal.FileErrors;
@@ -29,6 +30,7 @@ final class Backup extends InputStream {
 
   private final Supplier<Capture> captures;
   private final BackupSource source;
+  private final DataFormat format;
   private final Supplier<OptionalLong> freeze;
   private final BiConsumer<Long, Capture> keep;
   private Capture capture; // null until the first step
@@ -73,9 +75,19 @@ final class Backup extends InputStream {
     this.source = source;
     this.freeze = freeze;
     this.keep = keep;
+    this.format = formatOf(source);
+    this.chunks = Frames.firstChunk(format);
     ByteBuffer first = Frames.chunk(chunks++, frame(FrameType.SITE, out -> out.writeUTF(site)));
-    chunk = ByteBuffer.allocate(Long.BYTES + Integer.BYTES + first.remaining());
-    chunk.putLong(Frames.MAGIC).putInt(Frames.VERSION).put(first).flip();
+    chunk = ByteBuffer.allocate(Frames.HEADER_BYTES + first.remaining());
+    chunk.put(Frames.header(Frames.version(format))).put(first).flip();
+  }
+
+  private static DataFormat formatOf(BackupSource source) {
+    try {
+      return source.format();
+    } catch (IOException failure) {
+      throw new IllegalStateException(FileErrors.describe(failure), failure);
+    }
   }
 
   private static ByteBuffer frame(FrameType type, Frames.Content content) {
@@ -109,14 +121,18 @@ final class Backup extends InputStream {
       release();
       boolean isRetryable = failure instanceof OutdatedException || source.isRetryable(failure);
       if (!isRetryable || isClosed || lostNanos > RETRY_MAX.toNanos()) {
-        phase = Phase.ENDED;
-        return frame(FrameType.FAILED, out -> out.writeUTF(describe(failure)));
+        return fail(describe(failure));
       }
       NodeRuntime.current().pause(BACKOFF.delay(retries++).toNanos());
       lostNanos += NodeClock.monotonicNanos() - startNanos;
       phase = Phase.STARTING;
       return frame(FrameType.DISCARD, out -> {});
     }
+  }
+
+  private ByteBuffer fail(String reason) {
+    phase = Phase.ENDED;
+    return frame(FrameType.FAILED, out -> out.writeUTF(reason));
   }
 
   private void release() {
@@ -139,7 +155,10 @@ final class Backup extends InputStream {
       return frame(FrameType.EXPECT, out -> out.writeLong(bytes));
     }
     ByteBuffer page = capture.page();
-    if (page.hasRemaining()) {
+    if (source.format() != format) { // checked after the read, because the format is raised first
+      release();
+      return fail("the data format was raised during the backup; repeat it");
+    } else if (page.hasRemaining()) {
       return page;
     } else if (phase == Phase.SENDING_PINNED) {
       return end();

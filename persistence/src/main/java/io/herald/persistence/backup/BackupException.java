@@ -1,10 +1,13 @@
 package io.herald.persistence.backup;
 
+import java.io.EOFException;
 import java.io.IOException;
 
 /** A failure that repeating the operation cannot fix. The message is for the operator. */
 public final class BackupException extends IOException {
   private static final long serialVersionUID = 1L;
+
+  static final String EXCESS = ": it has data after its end";
 
   private final Kind kind;
 
@@ -22,6 +25,22 @@ public final class BackupException extends IOException {
   BackupException(Kind kind, String message) {
     super(message);
     this.kind = kind;
+  }
+
+  /** A stream or a file is damaged. {@code detail} is empty, or starts with a colon. */
+  static BackupException damaged(String detail) {
+    return new BackupException(Kind.DAMAGED, "the backup is damaged" + detail);
+  }
+
+  static BackupException truncated(EOFException end) {
+    var failure = new BackupException(Kind.DAMAGED, "the backup is incomplete: it is truncated");
+    failure.initCause(end);
+    return failure;
+  }
+
+  /** Not a BackupException, because another attempt may succeed. */
+  static IOException aborted(String reason) {
+    return new IOException("the node aborted the backup: " + reason);
   }
 
   public Kind kind() {

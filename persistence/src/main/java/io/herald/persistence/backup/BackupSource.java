@@ -1,5 +1,6 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.journal.EmbeddedStore;
 import java.io.IOException;
@@ -14,6 +15,12 @@ public interface BackupSource {
    * @throws IllegalStateException with a message for the operator
    */
   default void checkIsAvailable() {}
+
+  /**
+   * The format of this node's data directory. No node writes a format before all directories allow
+   * it, so it also covers what has been read from other nodes.
+   */
+  DataFormat format() throws IOException;
 
   /**
    * Creates parts that together have all logs.
@@ -36,6 +43,11 @@ public interface BackupSource {
   /** The source for an embedded store. */
   static BackupSource of(EmbeddedStore store, Optional<SegmentArchive> archive) {
     return new BackupSource() {
+      @Override
+      public DataFormat format() throws IOException {
+        return store.dataDirectory().format();
+      }
+
       @Override
       public List<BackupPart> parts(List<String> topics) {
         return List.of(

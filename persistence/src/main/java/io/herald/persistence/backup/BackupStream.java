@@ -1,7 +1,10 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.backup.Frames.FrameType;
 import io.herald.persistence.journal.RecordBlocks;
+import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
@@ -16,16 +19,19 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Reads a point from a node or a backup file; see {@link Frames}. It verifies each chunk before it
- * uses it. Every IOException has a message for the operator. Blocking and not thread-safe.
+ * Reads a point from a node or a backup file; see {@link Frames} and {@link FileCopy}. It verifies
+ * each chunk before it uses it. Every IOException has a message for the operator. Blocking and not
+ * thread-safe.
  */
 public final class BackupStream {
   /** This much of a stream is enough for {@link #siteOf}. */
   public static final int START_BYTES_MAX = 1024;
 
-  private static final String DAMAGED = "the backup is damaged";
+  private static final String SUBJECT = "the backup";
 
   private final DataInputStream in;
+  private final Optional<FileChannel> file;
+  private final DataFormat format;
   private final String site;
   private ByteArrayOutputStream blocks = new ByteArrayOutputStream();
   private long chunks;
@@ -34,59 +40,86 @@ public final class BackupStream {
 
   /** Reads the start of a stream, which the caller must close. */
   public BackupStream(InputStream stream) throws IOException {
+    this(stream, Optional.empty());
+  }
+
+  private BackupStream(InputStream stream, Optional<FileChannel> file) throws IOException {
     this.in = new DataInputStream(stream);
+    this.file = file;
+    int version = readVersion();
+    if (version == FileCopy.VERSION) {
+      this.format = DataFormat.V4;
+      this.site = Point.UNKNOWN_SITE;
+    } else {
+      this.format = Frames.format(version, SUBJECT);
+      this.chunks = Frames.firstChunk(format);
+      this.site = readSite(version);
+    }
+  }
+
+  /** Reads the start of a file or a named pipe, which the caller must close. */
+  public static BackupStream of(FileChannel channel) throws IOException {
+    Optional<FileChannel> file = channel.size() > 0 ? Optional.of(channel) : Optional.empty();
+    InputStream stream = Channels.newInputStream(file.isPresent() ? channel.position(0) : channel);
+    return new BackupStream(file.isPresent() ? new BufferedInputStream(stream) : stream, file);
+  }
+
+  private int readVersion() throws IOException {
     try {
       if (in.readLong() != Frames.MAGIC) {
         throw new IOException("this is not a Herald backup");
       }
-      int version = in.readInt();
-      if (version != Frames.VERSION) {
-        throw new IOException(
-            "the backup has format %d, but this release reads %d: use the release that created it"
-                .formatted(version, Frames.VERSION));
-      }
+      return in.readInt();
     } catch (EOFException end) {
-      throw truncated(end);
+      throw BackupException.truncated(end);
     }
-    DataInputStream first = nextChunk();
-    var unused = FrameType.read(first);
-    this.site = first.readUTF();
   }
 
-  /** The site ID in the first bytes of a file; empty if they are not those of a backup. */
-  public static Optional<String> siteOf(byte[] start) {
+  private String readSite(int version) throws IOException {
+    DataInputStream first;
+    try {
+      first = nextChunk();
+    } catch (BackupException damaged) { // the first file copies also had version 1
+      throw FileCopy.isStart(in.readNBytes(32)) ? Frames.unreleased(version, SUBJECT) : damaged;
+    }
+    var unused = FrameType.read(first);
+    return first.readUTF();
+  }
+
+  /**
+   * The site ID in the first bytes of a file, which may be {@link Point#UNKNOWN_SITE}; empty if
+   * they are not those of a backup.
+   */
+  public static Optional<String> siteOf(byte[] start) throws LaterFormatException {
     try {
       return Optional.of(new BackupStream(new ByteArrayInputStream(start)).site());
+    } catch (LaterFormatException later) {
+      throw later;
     } catch (IOException notABackup) {
       return Optional.empty();
     }
   }
 
-  /** Describes the point in a file from its two ends, without verifying the rest. */
+  /**
+   * Describes the point in a file from its two ends, without verifying the rest. A {@link FileCopy}
+   * is read in full.
+   */
   public static Point describe(Path file) throws IOException {
     try (FileChannel channel = FileChannel.open(file)) {
-      InputStream in = Channels.newInputStream(channel);
-      String site = new BackupStream(in).site();
-      channel.position(Math.max(channel.position(), channel.size() - Frames.END_CHUNK_BYTES));
-      ByteBuffer end = ByteBuffer.wrap(in.readAllBytes());
+      BackupStream start = of(channel);
+      if (start.isFileCopy()) {
+        return start.read(new PointCheck(false), PointSink.Progress.NONE);
+      }
+      channel.position(Math.max(Frames.HEADER_BYTES, channel.size() - Frames.END_CHUNK_BYTES));
+      ByteBuffer end = ByteBuffer.wrap(Channels.newInputStream(channel).readAllBytes());
       int size = Frames.END_CHUNK_BYTES - 12;
       if (end.limit() < Frames.END_CHUNK_BYTES
           || end.getInt(0) != size
           || end.getInt(8 + size) != Frames.checksum(end.slice(8, size))) {
         throw new IOException("the backup is incomplete or damaged");
       }
-      return point(site, frames(end.slice(9, size - 1)));
+      return point(start.site(), frames(end.slice(9, size - 1)));
     }
-  }
-
-  private static BackupException damaged(String message) {
-    return new BackupException(BackupException.Kind.DAMAGED, message);
-  }
-
-  private static IOException truncated(EOFException end) {
-    IOException failure = damaged("the backup is incomplete: it is truncated");
-    failure.initCause(end);
-    return failure;
   }
 
   private static DataInputStream frames(ByteBuffer heap) {
@@ -98,15 +131,15 @@ public final class BackupStream {
     try {
       int size = in.readInt();
       if (in.readInt() != Frames.headerChecksum(size, chunks++) || size < 0) {
-        throw damaged(DAMAGED);
+        throw BackupException.damaged("");
       }
       ByteBuffer chunk = ByteBuffer.wrap(in.readNBytes(size));
       if (in.readInt() != Frames.checksum(chunk)) {
-        throw damaged(DAMAGED);
+        throw BackupException.damaged("");
       }
       return frames(chunk);
     } catch (EOFException end) {
-      throw truncated(end);
+      throw BackupException.truncated(end);
     }
   }
 
@@ -115,15 +148,29 @@ public final class BackupStream {
     return site;
   }
 
+  /** The newest format that its records may have. */
+  DataFormat format() {
+    return format;
+  }
+
+  /** See {@link Point#isFileCopy}. */
+  public boolean isFileCopy() {
+    return site.equals(Point.UNKNOWN_SITE);
+  }
+
   /** Passes all changes to the sink, and returns the point if it is complete. */
   public Point read(PointSink sink, PointSink.Progress progress) throws IOException {
+    if (isFileCopy()) {
+      var copy = new FileCopy(sink, progress);
+      return file.isPresent() ? copy.read(file.get()) : copy.read(in);
+    }
     while (true) {
       DataInputStream frames = nextChunk();
       while (frames.available() > 0) {
         Optional<Point> point = readFrame(frames, sink);
         if (point.isPresent()) {
           if (in.read() >= 0) {
-            throw damaged(DAMAGED + ": it has data after its end");
+            throw BackupException.damaged(BackupException.EXCESS);
           }
           return point.get();
         }
@@ -134,7 +181,7 @@ public final class BackupStream {
 
   private Optional<Point> readFrame(DataInputStream frames, PointSink sink) throws IOException {
     switch (FrameType.read(frames)) {
-      case SITE -> throw damaged(DAMAGED);
+      case SITE -> throw BackupException.damaged("");
       case EXPECT -> total = bytes + frames.readLong();
       case BLOCKS -> {
         byte[] more = frames.readNBytes(frames.readInt());
@@ -148,7 +195,7 @@ public final class BackupStream {
       }
       case DISCARD -> blocks.reset();
       case DELETED -> sink.deleted(frames.readUTF());
-      case FAILED -> throw new IOException("the node aborted the backup: " + frames.readUTF());
+      case FAILED -> throw BackupException.aborted(frames.readUTF());
       case END -> {
         return Optional.of(point(site, frames));
       }

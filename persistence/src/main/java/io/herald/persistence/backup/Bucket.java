@@ -1,6 +1,7 @@
 package io.herald.persistence.backup;
 
 import io.herald.common.file.IoCallable;
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.archive.ObjectStore;
 import io.herald.persistence.archive.SegmentArchive.Listed;
@@ -33,7 +34,10 @@ final class Bucket implements AutoCloseable {
 
   private static final int PAGE_OBJECTS = 1000;
 
-  /** Small objects have a fixed size, because a read must know the size in advance. */
+  /**
+   * Small objects have a fixed size, because a read must know the size in advance. No version may
+   * change it or the first 8 bytes, or earlier releases would take the object for damaged.
+   */
   private static final int SMALL_BYTES = 256;
 
   private final ObjectStore store;
@@ -111,15 +115,17 @@ final class Bucket implements AutoCloseable {
     return damaged(key, "it does not match its checksum");
   }
 
-  void putSmall(String key, Frames.Content content) throws IOException {
+  void putSmall(String key, DataFormat format, Frames.Content content) throws IOException {
     ByteBuffer object = ByteBuffer.allocate(SMALL_BYTES);
-    object.putInt(0).putInt(Frames.VERSION).put(Frames.encode(content)).clear();
+    object.putInt(0).putInt(Frames.version(format)).put(Frames.encode(content)).clear();
     object.putInt(0, Frames.checksum(object.slice(Integer.BYTES, SMALL_BYTES - Integer.BYTES)));
     var unused = Workers.await(put(key, object));
   }
 
-  /** The content that {@link #putSmall} has stored; empty if there is no such object. */
-  Optional<DataInputStream> getSmall(String key) throws IOException {
+  record Small(DataFormat format, DataInputStream content) {}
+
+  /** What {@link #putSmall} has stored; empty if there is no such object. */
+  Optional<Small> getSmall(String key) throws IOException {
     IoCallable<Optional<byte[]>> request =
         () -> {
           try {
@@ -138,12 +144,10 @@ final class Bucket implements AutoCloseable {
     ByteBuffer object = ByteBuffer.wrap(found.get());
     if (object.getInt() != Frames.checksum(object)) {
       throw wrongChecksum(key);
-    } else if (object.getInt() != Frames.VERSION) {
-      throw new IOException(location + " was written by another release of Herald");
     }
-    return Optional.of(
-        new DataInputStream(
-            new ByteArrayInputStream(found.get(), object.position(), object.remaining())));
+    DataFormat format = Frames.format(object.getInt(), location + "/" + key);
+    var content = new ByteArrayInputStream(found.get(), object.position(), object.remaining());
+    return Optional.of(new Small(format, new DataInputStream(content)));
   }
 
   /** Lists the objects under a prefix that ends with a slash. */

@@ -1,11 +1,11 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.DataFormat;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ObjectStore;
 import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.archive.Workers;
 import io.herald.persistence.backup.BackupException.Kind;
-import java.io.DataInputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -63,18 +63,20 @@ public final class Destination implements AutoCloseable {
 
   /** Empty if the destination has never been used. */
   Optional<Head> head() throws IOException {
-    Optional<DataInputStream> stored = bucket.getSmall(HEAD);
+    Optional<Bucket.Small> stored = bucket.getSmall(HEAD);
     if (stored.isEmpty() && !bucket.list(PointKey.PREFIX).isEmpty()) {
       stored = bucket.getSmall(HEAD); // a follower may just have started
       if (stored.isEmpty()) {
         throw bucket.missing(HEAD);
       }
     }
-    return stored.isEmpty() ? Optional.empty() : Optional.of(Head.read(stored.get()));
+    return stored.isEmpty()
+        ? Optional.empty()
+        : Optional.of(Head.read(stored.get().format(), stored.get().content()));
   }
 
   void write(Head head) throws IOException {
-    bucket.putSmall(HEAD, head::write);
+    bucket.putSmall(HEAD, head.format(), head::write);
   }
 
   /** The site ID that the destination belongs to. Fails if it has no point. */
@@ -94,6 +96,18 @@ public final class Destination implements AutoCloseable {
   /** Reads and verifies a point's own index. */
   CompletableFuture<byte[]> index(PointKey point) {
     return bucket.getVerified(point.key(), (int) point.indexBytes(), point.indexChecksum());
+  }
+
+  /**
+   * Fails if a later release has written a point. It leaves damage to the operation that needs the
+   * object. Call it before changing anything for that point.
+   */
+  public void checkFormat(PointKey point) throws IOException {
+    try {
+      var unused = Index.formatOf(Workers.await(index(point)));
+    } catch (BackupException damaged) {
+      return;
+    }
   }
 
   /** The points that have not expired, oldest first. */
@@ -171,12 +185,12 @@ public final class Destination implements AutoCloseable {
 
   /** The point that a standby has been promoted with; empty if none has. */
   public Optional<PointKey> promoted() throws IOException {
-    Optional<DataInputStream> stored = bucket.getSmall(SUPERSEDED);
+    Optional<Bucket.Small> stored = bucket.getSmall(SUPERSEDED);
     if (stored.isEmpty()) {
       return Optional.empty();
     }
-    long number = stored.get().readLong();
-    long id = stored.get().readLong();
+    long number = stored.get().content().readLong();
+    long id = stored.get().content().readLong();
     return Optional.of(
         listAround(number).stream()
             .filter(point -> point.id() == id)
@@ -193,6 +207,7 @@ public final class Destination implements AutoCloseable {
       PointKey newest = select(Optional.empty());
       bucket.putSmall(
           SUPERSEDED,
+          DataFormat.OLDEST, // it only names a point
           out -> {
             out.writeLong(newest.number());
             out.writeLong(newest.id());

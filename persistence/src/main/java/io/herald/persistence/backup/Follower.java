@@ -3,6 +3,7 @@ package io.herald.persistence.backup;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.IoCallable;
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.archive.Workers;
 import io.herald.persistence.backup.BackupException.Kind;
 import java.io.IOException;
@@ -111,6 +112,7 @@ public final class Follower {
     try (InputStream in = open(source, base, rewinds)) {
       BackupStream stream = inTransit(() -> new BackupStream(in));
       claim(stream.site());
+      allow(stream.format());
       long number = newest == null ? 1 : newest.number() + 1;
       var uploads =
           new Uploads(
@@ -237,6 +239,7 @@ public final class Follower {
               .orElse(old.map(Head::keepMillis).orElse(KEEP_DEFAULT.toMillis()));
       var claimed =
           new Head(
+              old.map(Head::format).orElse(DataFormat.OLDEST),
               site,
               new Head.Lease(id, Math.min(interval.toMillis(), LEASE_PERIOD_MAX.toMillis()), 0),
               keepMillis,
@@ -247,6 +250,14 @@ public final class Follower {
       head = claimed;
       renewedNanos = NodeClock.monotonicNanos();
     }
+  }
+
+  /** Raises the format of the destination before it gets any data that needs it. */
+  private synchronized void allow(DataFormat format) throws IOException {
+    if (!head.format().isAtLeast(format)) {
+      update(before -> before.with(format));
+    }
+    index.allow(format);
   }
 
   /** Fails if another follower has replaced this one, which it can if this one has stalled. */

@@ -1,5 +1,7 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -16,15 +18,49 @@ import java.util.zip.CRC32C;
  * chunk:   size 4 | CRC32C of the size and the chunk's number 4 | frames | CRC32C of the frames 4
  * frame:   {@link FrameType} 1 | its content
  * </pre>
+ *
+ * <p>The {@link #version} is that of the data in the stream. The chunks are numbered from one less
+ * than the version, so that their checksums cover it.
  */
 final class Frames {
   static final long MAGIC = 0x48455241_4C44424BL;
-  static final int VERSION = 1;
+  static final int HEADER_BYTES = Long.BYTES + Integer.BYTES;
+
+  /** The version for {@link DataFormat#V4}, whose own number means a {@link FileCopy}. */
+  private static final int FIRST_VERSION = 1;
 
   /** The size of the last chunk, which has only the {@link FrameType#END} frame. */
   static final int END_CHUNK_BYTES = 12 + 1 + 3 * Long.BYTES + 1;
 
   private Frames() {}
+
+  /** The version of a stream, a head or an index whose data has this format. */
+  static int version(DataFormat format) {
+    return format == DataFormat.V4 ? FIRST_VERSION : format.number();
+  }
+
+  /** The reverse of {@link #version}; {@code subject} is for the error message. */
+  static DataFormat format(int version, String subject) throws IOException {
+    DataFormat format = DataFormat.of(Integer.toUnsignedLong(version), subject);
+    if (version != version(format)) {
+      throw unreleased(version, subject);
+    }
+    return format;
+  }
+
+  static IOException unreleased(int version, String subject) {
+    return new IOException(
+        "%s has format %d of an unreleased build: use the build that created it"
+            .formatted(subject, version));
+  }
+
+  static ByteBuffer header(int version) {
+    return ByteBuffer.allocate(HEADER_BYTES).putLong(MAGIC).putInt(version).flip();
+  }
+
+  static long firstChunk(DataFormat format) {
+    return version(format) - 1L;
+  }
 
   /** The kinds of frame, stored as their position in this list. Text is in modified UTF-8. */
   enum FrameType {
@@ -48,7 +84,7 @@ final class Frames {
     static FrameType read(DataInputStream in) throws IOException {
       int number = in.readUnsignedByte();
       if (number >= values().length) {
-        throw new IOException("the backup was written by a later release of Herald");
+        throw new LaterFormatException("the backup has an unknown kind of frame");
       }
       return values()[number];
     }

@@ -1,11 +1,13 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.DataFormat;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -23,7 +25,7 @@ import java.util.zip.InflaterInputStream;
  * previous point, or as the changes from nothing at the start of a chain. Not thread-safe.
  *
  * <pre>
- * version 4 | deflated: site ID | count 4 | deleted IDs | count 4 | {@link Entry}s
+ * {@link Frames#version} 4 | deflated: site ID | count 4 | deleted IDs | count 4 | {@link Entry}s
  * </pre>
  */
 final class Index {
@@ -33,6 +35,7 @@ final class Index {
   private final Map<String, List<Entry>> before = new TreeMap<>();
 
   private List<DataKey> lastObjects = List.of();
+  private DataFormat format = DataFormat.OLDEST;
 
   /**
    * A piece and where its blocks are.
@@ -76,6 +79,16 @@ final class Index {
   /** The entries of each log, in order. There is at least one, and only the last can be empty. */
   Map<String, List<Entry>> logs() {
     return Collections.unmodifiableMap(logs);
+  }
+
+  /** The newest format that the records of its pieces may have. */
+  DataFormat format() {
+    return format;
+  }
+
+  /** Raises the format. It never falls, because later points keep the earlier pieces. */
+  void allow(DataFormat added) {
+    format = format.isAtLeast(added) ? format : added;
   }
 
   Stream<Entry> entries() {
@@ -146,7 +159,7 @@ final class Index {
     List<Entry> added = isWhole ? entries().toList() : added();
     return Frames.encode(
         plain -> {
-          plain.writeInt(Frames.VERSION);
+          plain.writeInt(Frames.version(format));
           try (var out =
               new DataOutputStream(new BufferedOutputStream(new DeflaterOutputStream(plain)))) {
             out.writeUTF(site);
@@ -187,12 +200,15 @@ final class Index {
     before.clear();
   }
 
+  /** The format of what {@link #encode} has returned. */
+  static DataFormat formatOf(byte[] encoded) throws IOException {
+    return Frames.format(ByteBuffer.wrap(encoded).getInt(), "the index of a backup point");
+  }
+
   /** Applies what {@link #encode} has returned for the next point, and returns its site ID. */
   String apply(byte[] encoded, boolean isWhole) throws IOException {
-    var plain = new DataInputStream(new ByteArrayInputStream(encoded));
-    if (plain.readInt() != Frames.VERSION) {
-      throw new IOException("the backup was written by another release of Herald");
-    }
+    format = formatOf(encoded);
+    var plain = new ByteArrayInputStream(encoded, Integer.BYTES, encoded.length);
     if (isWhole) {
       logs.clear();
     }

@@ -29,7 +29,7 @@ final class Outbox {
   static final int PIECE_BYTES = 4 << 20;
 
   private final Checkpoint files;
-  private final Optional<SegmentArchive> archive;
+  private final Optional<ArchivedSource.Reader> archive;
   private final Map<String, Position> known;
   private final Predicate<ListedSegment> isStillListed;
   private final NavigableMap<String, Item> items = new TreeMap<>();
@@ -57,7 +57,7 @@ final class Outbox {
       Map<String, Position> known,
       Predicate<ListedSegment> isStillListed) {
     this.files = files;
-    this.archive = archive;
+    this.archive = archive.map(present -> present::records);
     this.known = known;
     this.isStillListed = isStillListed;
   }

@@ -13,6 +13,17 @@ import java.util.HexFormat;
  * @param isFinal whether the site was frozen throughout, so that the point lacks nothing
  */
 public record Point(String site, long id, long beganMillis, long endedMillis, boolean isFinal) {
+  /** The site of a {@link FileCopy}. */
+  public static final String UNKNOWN_SITE = "unknown";
+
+  /**
+   * Whether the point is from a {@link FileCopy}. Such a point lacks the evicted segments. Its
+   * start is unknown, and its end is the time of its newest event.
+   */
+  public boolean isFileCopy() {
+    return site.equals(UNKNOWN_SITE);
+  }
+
   /** The point's ID as text, which starts with {@link #namePrefix} of its site. */
   public String name() {
     return namePrefix(site) + HexFormat.of().toHexDigits(id);

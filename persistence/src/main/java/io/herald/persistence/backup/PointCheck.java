@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
 
 /** Checks a backup without restoring it. Blocking. */
 public final class PointCheck implements PointSink {
@@ -32,8 +33,9 @@ public final class PointCheck implements PointSink {
    *
    * @param topics the names of the point's topics
    * @param damage one line for each problem
+   * @param omitted the number of segments that the backup leaves in the original's archive
    */
-  public record Result(Point point, List<String> topics, List<String> damage) {}
+  public record Result(Point point, List<String> topics, List<String> damage, int omitted) {}
 
   PointCheck(boolean readsMessages) {
     this.readsMessages = readsMessages;
@@ -102,7 +104,7 @@ public final class PointCheck implements PointSink {
     Result result = check.result(reader.point());
     List<String> damage = new ArrayList<>(result.damage());
     problems.values().forEach(damage::addAll);
-    return new Result(result.point(), result.topics(), damage);
+    return new Result(result.point(), result.topics(), damage, result.omitted());
   }
 
   private static Set<DataKey> objectsOfAllPoints(
@@ -200,14 +202,31 @@ public final class PointCheck implements PointSink {
     return new HashMap<>(manifests);
   }
 
+  List<ListedSegment> segments() {
+    return manifests.entrySet().stream()
+        .flatMap(each -> ListedSegment.all(each.getKey(), each.getValue()).stream())
+        .toList();
+  }
+
+  /** The segments that a point leaves in the archive. Their eviction may not be recorded yet. */
+  List<ListedSegment> omitted(Point point) {
+    return segments().stream()
+        .filter(each -> point.isFileCopy() && each.hasObject() && !withRecords.contains(each.id()))
+        .filter(each -> isLive(PartitionId.of(each.id())))
+        .toList();
+  }
+
   Result result(Point point) {
     Map<String, String> all = new TreeMap<>(damage);
+    Set<String> omitted =
+        omitted(point).stream().map(ListedSegment::id).collect(Collectors.toSet());
     manifests.forEach(
         (id, manifest) -> {
           PartitionId partition = PartitionId.of(id);
           for (Segment segment : isLive(partition) ? manifest.segments() : List.<Segment>of()) {
             String log = partition.segmentPersistenceId(segment.number());
-            if (segment.bytes() > 0 && segment.readableCount() > 0 && !withRecords.contains(log)) {
+            boolean isThere = withRecords.contains(log) || omitted.contains(log);
+            if (segment.bytes() > 0 && segment.readableCount() > 0 && !isThere) {
               all.putIfAbsent(log, "its manifest lists it, but it is missing");
             }
           }
@@ -217,7 +236,7 @@ public final class PointCheck implements PointSink {
             .filter(id -> topics.get(id).isLive())
             .map(LogKind::topicOf)
             .toList();
-    return new Result(point, names, lines(all));
+    return new Result(point, names, lines(all), omitted.size());
   }
 
   /** Describes what a node could not read, given by persistence ID. */

@@ -71,6 +71,7 @@ final class PointReader {
         PointKey::indexBytes,
         destination::index,
         (each, encoded) -> {
+          var unused = Index.formatOf(encoded); // a later one leaves the reader at its point
           key = null;
           site = index.apply(encoded, each.startsChain());
           key = each;

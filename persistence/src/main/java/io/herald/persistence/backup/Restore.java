@@ -1,8 +1,10 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.backup.Index.Entry;
 import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.journal.PinnedLog;
 import io.herald.persistence.journal.RecordFollower.Stored;
 import io.herald.persistence.journal.RestoredStore;
@@ -11,11 +13,9 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
-import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -60,44 +60,72 @@ public final class Restore implements AutoCloseable {
   public static PointCheck.Result run(
       InputStream backup, Path directory, Set<String> topics, Progress progress)
       throws IOException {
-    return run(backup, directory, topics, null, progress);
+    return run(new BackupStream(backup), directory, topics, null, progress);
   }
 
-  /** Restores a backup file with its evicted segments in an archive. Reads the file twice. */
+  /**
+   * Like the other {@code run}, for a backup that has a name.
+   *
+   * @param archive null if there is none. It gets the evicted segments, for which the file is read
+   *     twice. A {@link FileCopy} lacks those, so the archive must have them: they are verified, or
+   *     fetched if topics are selected
+   */
   public static PointCheck.Result run(
-      Path backup, Path directory, RestoredArchive archive, Progress progress) throws IOException {
+      Path backup, Path directory, Set<String> topics, RestoredArchive archive, Progress progress)
+      throws IOException {
     try (FileChannel file = FileChannel.open(backup)) {
-      var check = new PointCheck(false);
-      archive.useOwner(new BackupStream(fromStart(file)).read(check, progress).name());
-      archive.expect(check.manifests());
-      return run(fromStart(file), directory, Set.of(), archive, progress);
+      BackupStream stream = BackupStream.of(file);
+      if (archive != null && !stream.isFileCopy()) {
+        var check = new PointCheck(false);
+        archive.useOwner(stream.read(check, progress).name());
+        archive.expect(check.manifests());
+        stream = BackupStream.of(file);
+      }
+      return run(stream, directory, topics, archive, progress);
     }
   }
 
-  private static InputStream fromStart(FileChannel file) throws IOException {
-    return new BufferedInputStream(Channels.newInputStream(file.position(0)));
-  }
-
   private static PointCheck.Result run(
-      InputStream backup,
+      BackupStream stream,
       Path directory,
       Set<String> topics,
       RestoredArchive archive,
       Progress progress)
       throws IOException {
-    var stream = new BackupStream(backup);
     try (var restore = new Restore(directory, stream.site(), false, topics)) {
       restore.archive = archive;
       try {
+        restore.store.allow(stream.format());
         for (String id : restore.store.ids()) {
           restore.store.delete(id);
         }
         restore.point = stream.read(restore.sink, progress);
+        if (archive != null && stream.isFileCopy()) {
+          restore.readOmitted(progress);
+        }
         return restore.complete();
       } catch (IOException | RuntimeException failure) {
         restore.store.erase();
         throw failure;
       }
+    }
+  }
+
+  /** Reads the segments that the point leaves in the archive. */
+  private void readOmitted(Progress progress) throws IOException {
+    List<ListedSegment> omitted = check().omitted(point);
+    long total = omitted.stream().mapToLong(ListedSegment::bytes).sum();
+    long done = 0;
+    var copy = new FileCopy(topics.isEmpty() ? new PointCheck(false) : sink, progress);
+    for (ListedSegment segment : omitted) {
+      try (LogSource records = archive.records(segment)) {
+        copy.add(segment, records);
+        if (!records.damage().isEmpty()) {
+          damage.put(segment.id(), records.damage());
+        }
+      }
+      done += segment.bytes();
+      progress.advanced(done, total);
     }
   }
 
@@ -141,6 +169,7 @@ public final class Restore implements AutoCloseable {
           "the backup now has site %s instead of %s; restore that into a new directory"
               .formatted(reader.point().site(), site));
     }
+    store.allow(reader.index().format());
     point = null;
     Map<String, List<Entry>> logs = reader.index().logs();
     for (String id : store.ids()) {
@@ -199,14 +228,7 @@ public final class Restore implements AutoCloseable {
       archive.forgetListing();
       archive.moveTo(reader, store, this::fetch, sink, (bytes, total) -> {});
     }
-    var check = new PointCheck(false);
-    check.add(store.ids(), damage);
-    check.add(archived().keySet(), Map.of());
-    for (String id : store.ids()) {
-      if (LogKind.MANIFEST.has(id) || LogKind.TOPIC.has(id)) {
-        check.replay(id, store.read(id));
-      }
-    }
+    PointCheck check = check();
     Set<String> restored = store.ids();
     for (var manifest : check.manifests().entrySet()) {
       leaveArchive(manifest.getKey(), manifest.getValue(), restored);
@@ -218,6 +240,18 @@ public final class Restore implements AutoCloseable {
     }
     store.complete(point.name() + (archive == null ? "" : archive.fingerprint()), damage.keySet());
     return check.result(point);
+  }
+
+  private PointCheck check() throws IOException {
+    var check = new PointCheck(false);
+    check.add(store.ids(), damage);
+    check.add(archived().keySet(), Map.of());
+    for (String id : store.ids()) {
+      if (LogKind.MANIFEST.has(id) || LogKind.TOPIC.has(id)) {
+        check.replay(id, store.read(id));
+      }
+    }
+    return check;
   }
 
   /**
@@ -233,7 +267,7 @@ public final class Restore implements AutoCloseable {
         var local = new ArchivedCopy(0, 0, 0, false, 0, segment.archived().loss());
         ArchivedCopy copy = archived().getOrDefault(log, local);
         var event = new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), copy);
-        RecordSerializer serializer = StoredState.SERIALIZER;
+        RecordSerializer serializer = StoredState.SERIALIZER; // every directory allows its format
         ByteBuffer payload = ByteBuffer.wrap(serializer.toBinary(event));
         store.append(id, serializer.identifier(), new Stored(serializer.manifest(event), payload));
       }
@@ -250,7 +284,7 @@ public final class Restore implements AutoCloseable {
     public void piece(Piece piece, ByteBuffer blocks) throws IOException {
       String id = piece.id();
       if (LogKind.of(id).isEmpty()) {
-        throw new IOException("the backup has a log that this release does not know: " + id);
+        throw new LaterFormatException("the backup has an unknown kind of log: " + id);
       } else if (!isWanted(id)) {
         return;
       }

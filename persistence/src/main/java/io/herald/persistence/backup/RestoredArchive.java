@@ -9,6 +9,7 @@ import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.archive.Workers;
 import io.herald.persistence.backup.Index.Entry;
 import io.herald.persistence.backup.PointSink.Progress;
+import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.journal.RestoredStore;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestState;
@@ -112,6 +113,11 @@ public final class RestoredArchive implements AutoCloseable {
       objects = listed;
     }
     return objects;
+  }
+
+  /** The records of a segment whose object is in this archive already. */
+  LogSource records(ListedSegment segment) {
+    return new ArchivedSource(Optional.of(verifier::records), segment);
   }
 
   /** Called when a log of the directory changes. */

@@ -27,13 +27,17 @@ final class DeletionMark {
 
   /** The highest deleted sequence number of a directory, 0 if nothing has been deleted. */
   static long read(Storage storage, Path directory) throws IOException {
-    var bytes = ByteBuffer.allocate(BYTES);
     try (Storage.File file = storage.open(directory.resolve(FILE))) {
-      file.readFully(bytes, 0);
+      return read(file);
     } catch (NoSuchFileException e) {
       return 0;
     }
-    var unused = FileFormat.content(directory.resolve(FILE), bytes.array());
+  }
+
+  static long read(Storage.File file) throws IOException {
+    var bytes = ByteBuffer.allocate(BYTES);
+    file.readFully(bytes, 0);
+    var unused = FileFormat.content(file, bytes.array());
     if (bytes.getLong(0) != MAGIC || bytes.getInt(16) != checksum(bytes)) {
       return DAMAGED;
     }

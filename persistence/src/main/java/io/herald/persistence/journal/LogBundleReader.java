@@ -85,6 +85,11 @@ public final class LogBundleReader {
         toSequenceNr);
   }
 
+  /** Creates a reader that only supports {@link #copyTo}, and so needs no actor system. */
+  public LogBundleReader(Bytes source, String persistenceId, long from, long to) {
+    this((LogRecord.Converter) null, source, persistenceId, from, to);
+  }
+
   private LogBundleReader(
       LogRecord.Converter converter,
       Bytes source,

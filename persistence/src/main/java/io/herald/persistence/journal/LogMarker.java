@@ -47,11 +47,16 @@ final class LogMarker {
       return List.of();
     }
     return FileStatus.listIfExists(directory(context.data(), persistenceId)).stream()
-        .map(path -> path.getFileName().toString())
-        .filter(name -> name.endsWith(SUFFIX))
-        .map(name -> LogFile.firstSequenceNrOf(Path.of(name.replace(SUFFIX, LogFile.SUFFIX))))
+        .map(LogMarker::firstSequenceNrOf)
         .flatMap(Optional::stream)
         .toList();
+  }
+
+  /** The first sequence number of the marked file; empty if the path is not that of a marker. */
+  static Optional<Long> firstSequenceNrOf(Path marker) {
+    return Optional.of(marker.getFileName().toString())
+        .filter(name -> name.endsWith(SUFFIX))
+        .flatMap(name -> LogFile.firstSequenceNrOf(Path.of(name.replace(SUFFIX, LogFile.SUFFIX))));
   }
 
   static Path path(DataDirectory data, String persistenceId, long firstSequenceNr) {

@@ -19,6 +19,9 @@ public final class PinnedLog implements LogSource {
   /** The {@link #damage} of a segment that has lost an unknown number of events at its end. */
   public static final String MISSING_END = "its newest file is missing";
 
+  static final String MISSING_FILES = "some of its files are missing";
+  static final String MISSING_SNAPSHOT = "its snapshot is damaged or missing";
+
   private static final int READ_BYTES = 1 << 20;
 
   private final EventLog log;
@@ -118,7 +121,7 @@ public final class PinnedLog implements LogSource {
   private long readSnapshot(BiConsumer<LogRecord.Header, ByteBuffer> sink) throws IOException {
     long covered = readIntactSnapshot(sink);
     if (covered < view.deletedTo()) {
-      damage = "its snapshot is damaged or missing";
+      damage = MISSING_SNAPSHOT;
     }
     return covered;
   }
@@ -150,7 +153,7 @@ public final class PinnedLog implements LogSource {
   @Override
   public String damage() {
     if (log.lacksFiles()) {
-      return log.lacksItsEnd() ? MISSING_END : "some of its files are missing";
+      return log.lacksItsEnd() ? MISSING_END : MISSING_FILES;
     }
     return damage;
   }
@@ -163,6 +166,10 @@ public final class PinnedLog implements LogSource {
     for (SnapshotFiles.SnapshotName link : snapshots) {
       Files.deleteIfExists(link.path());
     }
+  }
+
+  static String damagedFrom(long sequenceNr) {
+    return "records from sequence number %d on are damaged".formatted(sequenceNr);
   }
 
   /** One pass over the events. It keeps no file open between reads, so a link is all it pins. */
@@ -233,7 +240,7 @@ public final class PinnedLog implements LogSource {
     private void skipTo(long last) throws IOException {
       if (last > readTo) {
         report(last);
-        damage = "records from sequence number %d on are damaged".formatted(readTo + 1);
+        damage = damagedFrom(readTo + 1);
         readTo = last;
       }
     }

@@ -117,7 +117,7 @@ public final class RecordBlocks {
       if (!block.hasRemaining() && !blocks.hasRemaining()) {
         return false;
       }
-      header = LogRecord.Header.decode(take(LogRecord.Header.BYTES), 0, SALT);
+      header = LogRecord.Header.read("the backup", take(LogRecord.Header.BYTES), 0, SALT);
       body = header == null ? null : take(header.bodyBytes());
       if (header == null || !header.isIntact(body, 0)) {
         throw new IOException("a record does not match its checksum");

@@ -32,6 +32,7 @@ public final class RestoredStore implements AutoCloseable {
   private final DataDirectory data;
   private final Map<String, RestoredLog> logs = new TreeMap<>();
   private final Set<String> unsynced = new TreeSet<>();
+  private DataFormat allowed = DataFormat.V4;
 
   private RestoredStore(DataDirectory data) {
     this.data = data;
@@ -98,7 +99,7 @@ public final class RestoredStore implements AutoCloseable {
     Files.deleteIfExists(data.cleanMark());
     Files.deleteIfExists(data.path().resolve(RestoreMark.FILE));
     DISK.syncDirectory(data.path());
-    data.allow(DataFormat.V4, DISK);
+    data.allow(allowed, DISK);
     PrivateDirectory.create(data.journal());
     PrivateDirectory.create(data.snapshots());
     for (String id : LogDirectories.persistenceIds(data.journal())) {
@@ -126,6 +127,14 @@ public final class RestoredStore implements AutoCloseable {
 
   private Path mark() {
     return data.path().resolve(DataDirectory.RESTORING);
+  }
+
+  /** Durably lets the directory contain records of this format. Call it before adding any. */
+  public void allow(DataFormat format) throws IOException {
+    if (!allowed.isAtLeast(format)) {
+      data.allow(format, DISK);
+      allowed = format;
+    }
   }
 
   /** The persistence IDs of the logs. */

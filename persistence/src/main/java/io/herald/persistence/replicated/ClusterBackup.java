@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated;
 
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.persistence.backup.BackupPart;
 import io.herald.persistence.backup.BackupSource;
@@ -46,6 +47,11 @@ final class ClusterBackup implements BackupSource {
     this.identity = members.identity();
     this.groups = members.groups();
     this.leadership = members.leadership();
+  }
+
+  @Override
+  public DataFormat format() throws IOException {
+    return local.format();
   }
 
   @Override

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.archive.ObjectStore;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.backup.PointSink.Progress;
@@ -14,6 +16,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -30,10 +33,13 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.stream.Stream;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A follower between a store without a broker and a destination in memory. */
 class FollowerTest {
@@ -437,6 +443,99 @@ class FollowerTest {
       assertThatThrownBy(() -> restore.moveTo(other, Progress.NONE))
           .hasMessageContaining("now has site other");
       assertThatThrownBy(() -> updated(standby, other)).hasMessageContaining("of another site");
+    }
+  }
+
+  @Test
+  void aDestinationAndAStandbyContinueInANewFormat() throws Exception {
+    Partition partition = store.partition("t");
+    partition.publish(noise(new Random(1), 300_000));
+    Follower follower = follower(LONG);
+    PointKey before = take(follower).key();
+    Path standby = directory.resolve("standby");
+    assertThat(updated(standby, before).damage()).isEmpty();
+    assertThat(versions(before)).containsExactly(1, 1);
+    assertThat(standby.resolve("format")).hasContent("4");
+
+    store.allow(DataFormat.V5);
+    partition.publish(new byte[10]);
+    Follower.Stored after = take(follower);
+
+    assertThat(after.addedBytes()).isLessThan(1000);
+    assertThat(versions(after.key())).containsExactly(5, 5);
+    assertThat(updated(standby, after.key()).damage()).isEmpty();
+    assertThat(standby.resolve("format")).hasContent("5");
+    assertThat(BackedUpStore.contents(standby)).isEqualTo(store.contents());
+    assertThat(updated(directory.resolve("rollback"), before).damage()).isEmpty();
+    assertThat(directory.resolve("rollback/format")).hasContent("4");
+
+    follower.release();
+    try (var behind = new BackedUpStore(directory.resolve("behind"))) {
+      backups = BackedUpStore.backups(behind.source(), "site");
+      assertThat(versions(take(follower(LONG)).key())).containsExactly(5, 5);
+    }
+  }
+
+  /** The versions of the head and of a point's index. */
+  private List<Integer> versions(PointKey point) {
+    return List.of(
+        ByteBuffer.wrap(objects.get(Destination.HEAD)).getInt(4),
+        ByteBuffer.wrap(objects.get(point.key())).getInt(0));
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {Destination.HEAD, "state/superseded"})
+  void aLaterStateObjectStopsVerificationExpiryAndPromotion(String key) throws Exception {
+    store.partition("t");
+    Follower follower = follower(Duration.ZERO);
+    var unused = take(follower);
+    var later = ByteBuffer.allocate(256).putInt(4, 99);
+    objects.put(key, later.putInt(0, Frames.checksum(later.slice(4, 252))).array());
+    Map<String, byte[]> before = new TreeMap<>(objects);
+
+    assertAreLater(
+        () -> PointCheck.of(destination, Progress.NONE), follower::expire, destination::promote);
+    if (key.equals(Destination.HEAD)) {
+      assertAreLater(
+          destination::points,
+          () -> destination.select(Optional.of(Instant.MAX)),
+          () -> Restore.open(destination, directory.resolve("standby"), Set.of(), true),
+          () -> take(follower(LONG)));
+    }
+
+    assertThat(objects).isEqualTo(before);
+    assertThat(directory.resolve("standby")).doesNotExist();
+  }
+
+  @Test
+  void aStandbyStaysAtItsPointIfTheNextIndexIsLater() throws Exception {
+    store.partition("t");
+    Follower follower = follower(LONG);
+    PointKey known = take(follower).key();
+    follower.release();
+    ByteBuffer index = ByteBuffer.allocate(20).putInt(0, 99);
+    var later = new PointKey(2, 0, 0, 7, 0, 0, false, false, Frames.checksum(index), 20);
+    objects.put(later.key(), index.array());
+    Map<String, byte[]> before = new TreeMap<>(objects);
+    Path standby = directory.resolve("standby");
+
+    try (Restore restore = Restore.open(destination, standby, Set.of(), true)) {
+      restore.moveTo(known, Progress.NONE);
+      assertAreLater(
+          () -> restore.moveTo(later, Progress.NONE),
+          () -> destination.checkFormat(later),
+          () -> PointCheck.of(destination, Progress.NONE),
+          () -> take(follower(LONG)));
+      assertThat(restore.complete().point().id()).isEqualTo(known.id());
+    }
+
+    assertThat(objects).isEqualTo(before);
+    assertThat(BackedUpStore.contents(standby)).isEqualTo(store.contents());
+  }
+
+  private static void assertAreLater(ThrowingCallable... readers) {
+    for (ThrowingCallable reader : readers) {
+      assertThatThrownBy(reader).isInstanceOf(LaterFormatException.class);
     }
   }
 

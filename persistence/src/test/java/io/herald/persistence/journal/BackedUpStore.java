@@ -2,13 +2,17 @@ package io.herald.persistence.journal;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.common.format.DataFormat;
 import io.herald.config.Durability;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.backup.Backups;
+import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.OffsetIndex;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -63,7 +67,7 @@ public final class BackedUpStore implements AutoCloseable {
     append(id, 4711, "m", payload);
   }
 
-  private void append(String id, ManifestEvent event) {
+  private void append(String id, Record event) {
     append(id, SERIALIZER.identifier(), SERIALIZER.manifest(event), SERIALIZER.toBinary(event));
   }
 
@@ -120,6 +124,15 @@ public final class BackedUpStore implements AutoCloseable {
     }
   }
 
+  public void allow(DataFormat format) throws IOException {
+    raw.store().dataDirectory().allow(format);
+  }
+
+  void createTopic(String name) {
+    append(
+        "topic|" + name, new TopicEvent.TopicCreated(1, new TopicSpec(1, false, 0, false, false)));
+  }
+
   /** Creates partition 0 of a topic, with one open segment. */
   public Partition partition(String topic) {
     return new Partition(topic + "|1|0");
@@ -159,6 +172,12 @@ public final class BackedUpStore implements AutoCloseable {
               open + 1, 1, clockMillis, 0, OffsetIndex.EMPTY, Audiences.NONE));
       sealed.add(open++);
       append(manifest(), new ManifestEvent.SegmentOpened(open, open));
+    }
+
+    /** Only changes the manifest. */
+    void markEvicted(long number) {
+      var copy = new ArchivedCopy(1, 1, 1, true, 0);
+      append(manifest(), new ManifestEvent.SegmentArchived(number, number, copy));
     }
 
     /** Deletes the oldest sealed segment, if there is one, as retention does. */

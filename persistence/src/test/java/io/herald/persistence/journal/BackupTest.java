@@ -3,6 +3,9 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.common.file.FileStatus;
+import io.herald.common.format.DataFormat;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Durability;
 import io.herald.persistence.backup.BackupPart;
 import io.herald.persistence.backup.BackupSource;
@@ -39,6 +42,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -146,6 +150,11 @@ class BackupTest {
           }
         };
     return new BackupSource() {
+      @Override
+      public DataFormat format() throws IOException {
+        return store.source().format();
+      }
+
       @Override
       public List<BackupPart> parts(List<String> topics) {
         return List.of(new LocalBackupPart(store.raw.store(), Optional.empty(), topics, replica));
@@ -347,14 +356,44 @@ class BackupTest {
     }
   }
 
+  @ParameterizedTest
+  @CsvSource({"V4, 1", "V5, 5"})
+  void aBackupAndItsRestoreHaveTheFormatOfTheNode(DataFormat format, int version) throws Exception {
+    try (BackedUpStore store = open()) {
+      store.allow(format);
+      store.partition("t");
+
+      byte[] saved = save(store.source());
+
+      assertThat(ByteBuffer.wrap(saved).getInt(8)).isEqualTo(version);
+      assertThat(restore(saved, "restored").damage()).isEmpty();
+      assertThat(directory.resolve("restored/format")).hasContent("" + format.number());
+      saved[11] ^= 4; // the other version
+      assertThatThrownBy(() -> restore(saved, "other")).hasMessage("the backup is damaged");
+    }
+  }
+
   @Test
-  void aBackupInAnotherFormatIsRejected() throws Exception {
+  void aBackupFailsIfTheFormatIsRaisedMeanwhile() throws Exception {
+    try (BackedUpStore store = open()) {
+      filled(store, "t");
+
+      byte[] saved = saveAround(backup(store.source()), () -> store.allow(DataFormat.V5));
+
+      assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("was raised");
+    }
+  }
+
+  @Test
+  void aLaterBackupIsRejectedBeforeTheTargetIsChanged() throws Exception {
     Path target = Files.createDirectory(directory.resolve("target"));
-    byte[] header = ByteBuffer.allocate(12).putLong(0x48455241_4C44424BL).putInt(2).array();
+    Path interrupted = Files.createFile(target.resolve(DataDirectory.RESTORING));
+    byte[] header = ByteBuffer.allocate(12).putLong(0x48455241_4C44424BL).putInt(99).array();
 
     assertThatThrownBy(() -> restore(header, "target"))
-        .hasMessageStartingWith("the backup has format 2, but this release reads 1");
-    assertThat(target).isEmptyDirectory();
+        .isInstanceOf(LaterFormatException.class)
+        .hasMessageStartingWith("the backup has format 99");
+    assertThat(FileStatus.list(target)).containsExactly(interrupted);
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.replica;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.TaskThreads;
+import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.backup.BackupPart;
@@ -180,6 +181,11 @@ public final class RemoteBackupPart implements BackupPart {
         throw new IOException("a node is still starting");
       }
       return started;
+    }
+
+    /** The format of this node's data directory. */
+    public DataFormat format() throws IOException {
+      return local().store().dataDirectory().format();
     }
 
     /** A part that reads this node's replica. */
