@@ -23,6 +23,15 @@ public final class HeraldTool {
     return result.output();
   }
 
+  /** Like {@link #run}, but with another build, such as the {@link PreviousBuild}. */
+  public static String runWith(List<String> herald, String... arguments) throws Exception {
+    List<String> command = new ArrayList<>(herald);
+    command.addAll(List.of(arguments));
+    ChildProcess tool = ChildProcess.start(command, WorkDirectory.newLog("tool"));
+    assertThat(tool.awaitEnd(LIMIT)).as(tool::logTail).isZero();
+    return tool.output();
+  }
+
   /** Runs a command. */
   public static Result result(String... arguments) throws Exception {
     return result(List.of(), arguments);

@@ -24,6 +24,7 @@ import java.util.TreeSet;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -39,6 +40,14 @@ final class EveryFeature {
 
   /** Three of these fill a segment. */
   private static final String PADDING = " ".repeat(400_000);
+
+  /** This many messages with padding reach the 8 MiB after which a segment gets a snapshot. */
+  private static final int MESSAGES_PER_SNAPSHOT = 21;
+
+  /** Longer than any TTL here, and than a delay that a node accepts by default. */
+  static final Duration LONG_DELAY = Duration.ofDays(100);
+
+  private static final String LONG_DEFER = "&defer=" + LONG_DELAY.toMillis();
 
   private static final int PACKED_MESSAGES = 70_000;
 
@@ -81,10 +90,21 @@ final class EveryFeature {
 
   /** Adds the settings that both the writer and the reader need. */
   static LaunchOptions configure(LaunchOptions options) {
+    return configure(options, "1MiB");
+  }
+
+  /** The settings for {@link #writeDelays} and {@link #writeOpenSnapshot}. */
+  static LaunchOptions configureLargeSegments(LaunchOptions options) {
+    return configure(options, "10MiB");
+  }
+
+  private static LaunchOptions configure(LaunchOptions options, String segmentBytes) {
     return options
+        .with("--max-req-timeout", LONG_DELAY.toHours() + "h")
+        .withHerald("--max-defer-timeout", LONG_DELAY.toHours() + "h")
         .withMaxHeapMebibytes(256)
         .withHerald("--dedup-window", "24h")
-        .withHerald("--segment-bytes", "1MiB")
+        .withHerald("--segment-bytes", segmentBytes)
         .withHerald("--retention-check-interval", "1s");
   }
 
@@ -96,6 +116,8 @@ final class EveryFeature {
     writeMoves();
     writeLimits();
     writeSegments();
+    writeSealedRedrive();
+    writeDelays(4);
     writeSnapshots();
     if (hasFiles) {
       await("/topic/describe?topic=compressed", json -> json.get("disk_bytes").asInt() < 1 << 20);
@@ -210,6 +232,50 @@ final class EveryFeature {
     }
   }
 
+  /** A sealed segment has a message that is for one of two channels. */
+  private void writeSealedRedrive() throws Exception {
+    create("addressed", "archive=false");
+    channel("addressed", "other", "");
+    settle("addressed", "redriven", "requeue?dead=outage");
+    await(
+        "/channel/peek?topic=addressed&channel=c&state=dead",
+        json -> json.path("messages").size() == 1);
+    http.change("/channel/empty?topic=addressed&channel=other");
+    http.change("/channel/redrive?topic=addressed&channel=c");
+    for (int n = 0; n < 4; n++) {
+      publish("addressed", n + PADDING, "");
+    }
+  }
+
+  /**
+   * Defers messages for {@link #LONG_DELAY}. One of them is in a sealed segment whose other
+   * messages expire during the downtime.
+   *
+   * @param paddings how many messages with padding it takes to seal a segment
+   */
+  void writeDelays(int paddings) throws Exception {
+    create("delays", "");
+    settle("delays", "requeued", "requeue?delay=" + LONG_DELAY.toHours() + "h");
+    publish("delays", "deferred", LONG_DEFER);
+    create("ttl", "archive=false&ttl=" + StoredData.DOWNTIME.dividedBy(2).toSeconds() + "s");
+    queries.remove("/verify?topic=ttl"); // counts the expired messages
+    for (int n = 0; n < paddings; n++) {
+      post("/pub?topic=ttl", n + PADDING);
+      if (n == 1) {
+        publish("ttl", "deferred", LONG_DEFER);
+      }
+    }
+  }
+
+  /** The newest event of an open segment is in its snapshot, so a node replays none of them. */
+  void writeOpenSnapshot() throws Exception {
+    create("open", "ttl=5h");
+    publish("open", "deferred", LONG_DEFER);
+    for (int n = 0; n < MESSAGES_PER_SNAPSHOT; n++) {
+      publish("open", n + PADDING, "");
+    }
+  }
+
   /** Stores enough events for a snapshot of a topic and of a manifest. */
   private void writeSnapshots() throws Exception {
     create("snapshots", "retention-age=100h");
@@ -255,14 +321,64 @@ final class EveryFeature {
 
   /** Compares the responses with the recorded ones, and then uses the data. */
   void verify(Path directory) throws Exception {
-    var type = new TypeReference<Map<String, Map<String, String>>>() {};
-    for (var recorded : JSON.readValue(directory.resolve(RESPONSES).toFile(), type).entrySet()) {
-      Await.until(
-          recorded.toString(),
-          LIMIT,
-          () -> durableFields(recorded.getKey()),
-          fields -> fields.entrySet().containsAll(recorded.getValue().entrySet()));
+    Map<String, Map<String, String>> recorded = recorded(directory);
+    compare(recorded, query -> true);
+    // Archives that are older than a step lack its topics.
+    if (recorded.containsKey("/topic/describe?topic=delays")) {
+      verifyDelays(recorded);
     }
+    if (recorded.containsKey("/topic/describe?topic=addressed")) {
+      consume("addressed", "redriven", "0", "1", "2", "3");
+      consumeFrom("addressed", "other", "0", "1", "2", "3");
+    }
+    useData();
+  }
+
+  /** Checks what {@link #writeDelays} and {@link #writeOpenSnapshot} have stored. */
+  void verifyDelaysAndOpenSnapshot(Path directory) throws Exception {
+    Map<String, Map<String, String>> recorded = recorded(directory);
+    compare(recorded, query -> true);
+    verifyDelays(recorded);
+    consume(
+        "open",
+        IntStream.range(0, MESSAGES_PER_SNAPSHOT).mapToObj(n -> "" + n).toArray(String[]::new));
+  }
+
+  /** Continues that check once {@link #LONG_DELAY} has passed. */
+  void verifyDueMessages() throws Exception {
+    consume("delays", "requeued", "deferred");
+    consume("ttl", "deferred");
+    consume("open", "deferred");
+  }
+
+  /** A channel that delivers a new message has decided about all the older ones. */
+  private void verifyDelays(Map<String, Map<String, String>> recorded) throws Exception {
+    for (String topic : List.of("delays", "ttl")) {
+      publish(topic, "new", "");
+      consume(topic, "new");
+      compare(recorded, query -> query.startsWith("/message/trace?topic=" + topic + "&"));
+    }
+    http.awaitStoredCursors();
+  }
+
+  private static Map<String, Map<String, String>> recorded(Path directory) throws IOException {
+    return JSON.readValue(directory.resolve(RESPONSES).toFile(), new TypeReference<>() {});
+  }
+
+  private void compare(Map<String, Map<String, String>> responses, Predicate<String> isSelected)
+      throws Exception {
+    for (var recorded : responses.entrySet()) {
+      if (isSelected.test(recorded.getKey())) {
+        Await.until(
+            recorded.toString(),
+            LIMIT,
+            () -> durableFields(recorded.getKey()),
+            fields -> fields.entrySet().containsAll(recorded.getValue().entrySet()));
+      }
+    }
+  }
+
+  private void useData() throws Exception {
     for (String known :
         List.of("orders&key=a&once=a", "archived&once=0", "compacted&once=0", "flood&once=7")) {
       assertThat(send("/pub?topic=" + known, "again").header("Herald-Duplicate"))
@@ -299,7 +415,11 @@ final class EveryFeature {
   }
 
   private void consume(String topic, String... bodies) throws IOException {
-    try (ClusterConsumer consumer = new ClusterConsumer(tcp, topic, "c", 10)) {
+    consumeFrom(topic, "c", bodies);
+  }
+
+  private void consumeFrom(String topic, String channel, String... bodies) throws IOException {
+    try (ClusterConsumer consumer = new ClusterConsumer(tcp, topic, channel, 10)) {
       assertThat(consumer.finishUntil(Set.of(bodies), message -> message.text().strip()))
           .as(topic)
           .containsExactlyInAnyOrder(bodies);

@@ -13,16 +13,16 @@ import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
+import io.herald.multijvm.harness.PreviousBuild;
 import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
-import io.herald.persistence.cassandra.CassandraContact;
-import io.herald.persistence.cassandra.CassandraSchema;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -41,12 +41,12 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Reads what each release has stored with {@link EveryFeature}. The archives of a release never
- * change. The {@code write} methods add those of a new one with {@code -Dherald.data=VERSION}; they
- * are tagged as campaigns so that CI does not select them.
+ * change. With {@code -Dherald.data=VERSION}, the {@code write} methods have the {@link
+ * PreviousBuild} write those of a new one; they are tagged as campaigns so that CI does not select
+ * them.
  */
 @HeraldOnly("has other files")
 @StartsCluster
-@Tag("long")
 class OldDataTest {
   private static final String WRITES = "herald.data";
   private static final Duration LIMIT = Duration.ofMinutes(3);
@@ -60,6 +60,12 @@ class OldDataTest {
   private static final String TABLES = "tables.cql";
 
   private static final String OLD_KEYSPACE = "old_keyspace";
+
+  /** This build had no continuous backups, and its callers files need an upgrade step. */
+  private static final String BEFORE_1_0 = "data-2b79d8423";
+
+  /** A time after a point of the continuous backup that has a topic which the next one lacks. */
+  private static final String BEFORE_DELETION = "before-deletion";
 
   /**
    * These take a loss of data or hundreds of flushes to write, are erased right away, or are newer
@@ -93,8 +99,68 @@ class OldDataTest {
     processes.clear();
   }
 
-  static List<Path> releases() throws IOException {
-    return list(StoredData.RESOURCES, "data-");
+  /**
+   * The archives of a kind in all sets. In {@code data-1.0.0}, the release itself wrote {@code
+   * KIND-2.zip}, and an earlier build with fewer components in its events wrote {@code KIND.zip}.
+   */
+  private static List<Path> archives(String kind) throws IOException {
+    List<Path> archives = new ArrayList<>();
+    for (Path release : list(StoredData.RESOURCES, "data-")) {
+      archives.addAll(list(release, kind));
+    }
+    return archives;
+  }
+
+  static List<Path> crashed() throws IOException {
+    return archives("crashed");
+  }
+
+  static List<Path> stopped() throws IOException {
+    return archives("embedded");
+  }
+
+  static List<Path> backup() throws IOException {
+    return archives("backup");
+  }
+
+  static List<Path> continuous() throws IOException {
+    return archives("continuous");
+  }
+
+  static List<Path> replicated() throws IOException {
+    return archives("replicated.zip");
+  }
+
+  /** A cluster is slow to start, so it reads only one archive of each set. */
+  static List<Path> clusters() throws IOException {
+    List<Path> archives = archives("replicated");
+    archives.removeIf(archive -> archive.endsWith("data-1.0.0/replicated.zip"));
+    return archives;
+  }
+
+  static List<Path> cassandra() throws IOException {
+    return archives("cassandra");
+  }
+
+  static List<Path> delays() throws IOException {
+    return archives("delays");
+  }
+
+  static List<Path> imported() throws IOException {
+    return list(StoredData.RESOURCES.resolve("data-1.0.0"), "imported");
+  }
+
+  @Test
+  void everyReleaseHasEachKindOfArchive() throws IOException {
+    for (Path release : list(StoredData.RESOURCES, "data-")) {
+      for (String kind :
+          List.of("crashed", "embedded", "backup", "replicated", "cassandra", "imported")) {
+        assertThat(release.resolve(kind + ".zip")).exists();
+      }
+      if (!release.endsWith(BEFORE_1_0)) {
+        assertThat(release.resolve("continuous.zip")).exists();
+      }
+    }
   }
 
   @Test
@@ -107,58 +173,108 @@ class OldDataTest {
           .forEach(name -> missing.add(name.replace(".hex", "")));
     }
     missing.removeAll(ONLY_IN_GOLDEN_FILES);
-    for (Path release : releases()) {
-      for (Path archive : list(release, "")) {
-        missing.removeAll(StoredData.find(archive, missing));
-      }
+    for (Path archive : archives("")) {
+      missing.removeAll(StoredData.find(archive, missing));
     }
     assertThat(missing).as("add a step to EveryFeature, or list the type here").isEmpty();
   }
 
   @ParameterizedTest
-  @MethodSource("releases")
-  void anEmbeddedStoreIsReadAfterACrash(Path release) throws Exception {
-    verify(unpack(release, "crashed").atItsTime(embedded()));
+  @MethodSource("crashed")
+  void anEmbeddedStoreIsReadAfterACrash(Path archive) throws Exception {
+    verify(unpack(archive).atItsTime(embedded()));
     assertThat(hasMetricsHistory()).isTrue();
   }
 
   @ParameterizedTest
-  @MethodSource("releases")
-  void anEmbeddedStoreIsReadAfterAShutdown(Path release) throws Exception {
-    StoredData data = unpack(release, "embedded");
+  @Tag("long")
+  @MethodSource("stopped")
+  void anEmbeddedStoreIsReadAfterAShutdown(Path archive) throws Exception {
+    StoredData data = unpack(archive);
     HeraldTool.run("verify", "--data-path=" + dataPath(0));
     verifyAndRestart(data.atItsTime(embedded()));
   }
 
   @ParameterizedTest
-  @MethodSource("releases")
-  void aBackupIsRestored(Path release) throws Exception {
-    StoredData data = unpack(release, "backup");
+  @Tag("long")
+  @MethodSource("backup")
+  void aBackupIsRestored(Path archive) throws Exception {
+    StoredData data = unpack(archive);
     HeraldTool.run("restore", directory.resolve("backup").toString(), "--data-path=" + dataPath(0));
     verify(data.atItsTime(embedded()));
   }
 
   @ParameterizedTest
-  @MethodSource("releases")
-  void aReplicaIsReadByItself(Path release) throws Exception {
-    StoredData data = unpack(release, "replicated");
+  @Tag("long")
+  @MethodSource("continuous")
+  void theNewestAndAnEarlierPointOfAContinuousBackupAreRestored(Path archive) throws Exception {
+    StoredData data = unpack(archive);
+    String destination = directory.resolve("destination").toString();
+    HeraldTool.run("restore", destination, "--data-path=" + dataPath(0));
+    verify(data.atItsTime(embedded()));
+    assertThat(http.get("/topic/describe?topic=undone").status()).isEqualTo(404);
+    String time = Files.readString(directory.resolve(BEFORE_DELETION));
+    HeraldTool.run("restore", destination, "--topic=undone", "--at=" + time, server());
+    assertThat(http.get("/channel/peek?topic=undone&channel=c").json().findValuesAsText("body"))
+        .containsExactly("undone");
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @MethodSource("delays")
+  void deferredMessagesOutliveTheirSegmentsAndArriveWhenDue(Path archive) throws Exception {
+    StoredData data = unpack(archive);
+    start(data.atItsTime(withLargeSegments()));
+    features.verifyDelaysAndOpenSnapshot(directory);
+    stopLast();
+    Files.delete(dataPath(0).resolve("clock")); // a long downtime would suspend expiry
+    start(data.after(EveryFeature.LONG_DELAY).atItsTime(withLargeSegments()));
+    features.verifyDueMessages();
+    assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @MethodSource("imported")
+  void anImportItsCallersAndThePositionsOfAPipeAreKept(Path archive) throws Exception {
+    StoredData data = unpack(archive);
+    OperatorFiles files = new OperatorFiles(directory, dataPath(0), addresses.get(0));
+    LaunchOptions node = data.atItsTime(files.withCallers(embedded()));
+    if (archive.getParent().endsWith(BEFORE_1_0)) {
+      files.upgradeCallers(node);
+    }
+    start(node);
+    files.verify();
+    stopLast();
+    start(node); // on what this build has made of the import's record
+    files.verifyBacklogs();
+    assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @MethodSource("replicated")
+  void aReplicaIsReadByItself(Path archive) throws Exception {
+    StoredData data = unpack(archive);
     HeraldTool.run("cluster", "recover", "--standalone", "--data-path=" + dataPath(0));
     verify(data.atItsTime(embedded()));
   }
 
   @ParameterizedTest
-  @MethodSource("releases")
-  void aClusterIsRead(Path release) throws Exception {
-    StoredData data = unpack(release, "replicated");
+  @Tag("long")
+  @MethodSource("clusters")
+  void aClusterIsRead(Path archive) throws Exception {
+    StoredData data = unpack(archive);
     verify(data.atItsTime(replica(0)), data.atItsTime(replica(1)), data.atItsTime(replica(2)));
     awaitSplitGroups(NODES);
     features.verifyChanges();
   }
 
   @ParameterizedTest
-  @MethodSource("releases")
-  void aKeyspaceIsRead(Path release) throws Exception {
-    StoredData data = unpack(release, "cassandra");
+  @Tag("long")
+  @MethodSource("cassandra")
+  void aKeyspaceIsRead(Path archive) throws Exception {
+    StoredData data = unpack(archive);
     String keyspace = SharedCassandra.newKeyspace();
     try (CqlSession session = CASSANDRA.process().session()) {
       String tables = Files.readString(directory.resolve(TABLES)).replaceAll("(?m)^--.*$", "");
@@ -191,10 +307,11 @@ class OldDataTest {
   }
 
   @Test
+  @Tag("long")
   @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeEmbedded() throws Exception {
-    start(embedded());
+    startWriters(embedded());
     features.write(true);
     features.writeCursorSnapshot();
     Await.until(() -> "there is a metrics history", LIMIT, this::hasMetricsHistory);
@@ -202,7 +319,7 @@ class OldDataTest {
     byte[] backup = http.get("/backup").response().body();
     killAll(); // the newest events are only in the commit log
     pack("crashed");
-    start(embedded());
+    startWriters(embedded());
     http.awaitStoredCursors(); // opens every log
     stopLast();
     pack("embedded");
@@ -211,15 +328,66 @@ class OldDataTest {
     pack("backup");
   }
 
+  @Test
+  @Tag("long")
+  @Tag("campaign")
+  @EnabledIfSystemProperty(named = WRITES, matches = ".+")
+  void writeContinuousBackup() throws Exception {
+    String destination = Files.createDirectory(directory.resolve("destination")).toString();
+    startWriters(embedded());
+    http.change("/topic/create?topic=undone");
+    http.change("/channel/create?topic=undone&channel=c");
+    runWriter("backup", destination, server());
+    assertThat(http.post("/pub?topic=undone", "undone").status()).isEqualTo(200);
+    features.write(true);
+    runWriter("backup", destination, server());
+    Files.writeString(directory.resolve(BEFORE_DELETION), Instant.now().toString());
+    http.change("/topic/delete?topic=undone");
+    features.writeSegmentSnapshot();
+    features.record(directory);
+    runWriter("backup", destination, server());
+    stopLast();
+    WorkDirectory.delete(dataPath(0));
+    WorkDirectory.delete(directory.resolve("objects"));
+    pack("continuous");
+  }
+
+  @Test
+  @Tag("long")
+  @Tag("campaign")
+  @EnabledIfSystemProperty(named = WRITES, matches = ".+")
+  void writeDelays() throws Exception {
+    startWriters(withLargeSegments());
+    features.writeDelays(28);
+    features.writeOpenSnapshot();
+    features.record(directory);
+    stopLast();
+    pack("delays");
+  }
+
+  @Test
+  @Tag("long")
+  @Tag("campaign")
+  @EnabledIfSystemProperty(named = WRITES, matches = ".+")
+  void writeImport() throws Exception {
+    OperatorFiles files = new OperatorFiles(directory, dataPath(0), addresses.get(0));
+    files.prepare(PreviousBuild.command());
+    startWriters(files.withCallers(embedded()));
+    files.write(PreviousBuild.command());
+    stopLast();
+    pack("imported");
+  }
+
   /** A fourth node makes the groups split, and is then removed. */
   @Test
+  @Tag("long")
   @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeCluster() throws Exception {
-    start(replica(0), replica(1), replica(2));
+    startWriters(replica(0), replica(1), replica(2));
     features.write(true);
     features.writeSegmentSnapshot();
-    start(replica(NODES));
+    startWriters(replica(NODES));
     awaitSplitGroups(NODES + 1).remove(NodeAddresses.text(addresses.get(NODES).cluster()));
     processes.remove(NODES).kill9();
     WorkDirectory.delete(dataPath(NODES));
@@ -231,18 +399,18 @@ class OldDataTest {
   }
 
   @Test
+  @Tag("long")
   @Tag("campaign")
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeKeyspace() throws Exception {
-    SharedCassandra.applySchema(CASSANDRA.process(), OLD_KEYSPACE);
-    start(onKeyspace(OLD_KEYSPACE));
+    String keyspace = "--cassandra-keyspace=" + OLD_KEYSPACE;
+    runWriter("schema", "apply", keyspace, "--cassandra=" + CASSANDRA.process().address());
+    startWriters(onKeyspace(OLD_KEYSPACE));
     features.write(false);
     features.record(directory);
     stopLast();
-    CassandraContact contact =
-        new CassandraContact(
-            List.of(CASSANDRA.process().address()), "datacenter1", OLD_KEYSPACE, "", "");
-    Files.writeString(directory.resolve(TABLES), CassandraSchema.text(contact, 1));
+    Files.writeString(
+        directory.resolve(TABLES), runWriter("schema", "show", keyspace, "--replication-factor=1"));
     Path rows = Files.createDirectory(directory.resolve("rows"));
     try (CqlSession session = CASSANDRA.process().session()) {
       for (CqlIdentifier table :
@@ -282,7 +450,7 @@ class OldDataTest {
   }
 
   private LaunchOptions single(LaunchOptions options) {
-    return EveryFeature.configure(options)
+    return options
         .withDataPath(dataPath(0))
         .with("--busy-poll=false")
         .with("--tcp-address", NodeAddresses.text(addresses.get(0).tcp()))
@@ -295,11 +463,20 @@ class OldDataTest {
   }
 
   private LaunchOptions embedded() throws IOException {
-    return single(withArchive());
+    return single(EveryFeature.configure(withArchive()));
+  }
+
+  private LaunchOptions withLargeSegments() {
+    return single(EveryFeature.configureLargeSegments(LaunchOptions.defaults()));
+  }
+
+  private String server() {
+    return "--server=" + NodeAddresses.text(addresses.get(0).http());
   }
 
   private LaunchOptions onKeyspace(String keyspace) {
-    return single(SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace));
+    return single(
+        EveryFeature.configure(SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace)));
   }
 
   private LaunchOptions replica(int node) throws IOException {
@@ -325,14 +502,23 @@ class OldDataTest {
     }
   }
 
+  private void startWriters(LaunchOptions... nodes) throws Exception {
+    List<String> writer = PreviousBuild.command();
+    start(Stream.of(nodes).map(node -> node.withCommand(writer)).toArray(LaunchOptions[]::new));
+  }
+
+  private static String runWriter(String... arguments) throws Exception {
+    return HeraldTool.runWith(PreviousBuild.command(), arguments);
+  }
+
   private void stopLast() {
     ChildProcess last = processes.remove(processes.size() - 1);
     last.signalTerminate();
     assertThat(last.awaitEnd(LIMIT)).as(last::logTail).isZero();
   }
 
-  private StoredData unpack(Path release, String name) throws IOException {
-    return StoredData.unpack(release.resolve(name + ".zip"), directory);
+  private StoredData unpack(Path archive) throws IOException {
+    return StoredData.unpack(archive, directory);
   }
 
   private void pack(String name) throws IOException {
@@ -342,7 +528,10 @@ class OldDataTest {
 
   private static List<Path> list(Path parent, String prefix) throws IOException {
     try (Stream<Path> files = Files.list(parent)) {
-      return files.filter(file -> file.getFileName().toString().startsWith(prefix)).toList();
+      return files
+          .filter(file -> file.getFileName().toString().startsWith(prefix))
+          .sorted()
+          .toList();
     }
   }
 }

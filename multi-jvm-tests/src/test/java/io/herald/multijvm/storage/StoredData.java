@@ -21,6 +21,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import java.util.zip.ZipInputStream;
 
@@ -41,12 +43,22 @@ record StoredData(Duration clockOffset) {
   /** These files contain a host name or a path. A node creates them again. */
   private static final Set<String> OMITTED = Set.of("in_use.lock", "archive", "archive-claim");
 
+  /** These text files need their path. In an archive, {@link #DIRECTORY} stands for its start. */
+  private static final Set<String> RELOCATED = Set.of("herald-import", "positions");
+
+  private static final String DIRECTORY = "@DIRECTORY@";
+
   static StoredData unpack(Path archive, Path directory) throws IOException {
     try (FileSystem zip = FileSystems.newFileSystem(archive)) {
-      copy(zip.getPath("/"), directory);
+      copy(zip.getPath("/"), directory, text -> text.replace(DIRECTORY, directory.toString()));
     }
     Instant written = Instant.parse(Files.readString(directory.resolve(WRITTEN_AT)));
     return new StoredData(Duration.between(Instant.now(), written.plus(DOWNTIME)));
+  }
+
+  /** The same data, read after another downtime. */
+  StoredData after(Duration downtime) {
+    return new StoredData(clockOffset.minus(DOWNTIME).plus(downtime));
   }
 
   /** Fails if the archive exists, because the data of a release must never change. */
@@ -55,7 +67,7 @@ record StoredData(Duration clockOffset) {
     Files.createDirectories(archive.getParent());
     Files.writeString(directory.resolve(WRITTEN_AT), Instant.now().toString());
     try (FileSystem zip = FileSystems.newFileSystem(archive, Map.of("create", "true"))) {
-      copy(directory, zip.getPath("/"));
+      copy(directory, zip.getPath("/"), text -> text.replace(directory.toString(), DIRECTORY));
     }
     assertThat(find(archive, List.of(directory.toString()))).as("paths of this machine").isEmpty();
   }
@@ -72,12 +84,15 @@ record StoredData(Duration clockOffset) {
     return found;
   }
 
-  private static void copy(Path from, Path to) throws IOException {
+  private static void copy(Path from, Path to, UnaryOperator<String> relocation)
+      throws IOException {
     try (Stream<Path> files = Files.walk(from)) {
       for (Path file : files.toList()) {
         Path copy = to.resolve(from.relativize(file).toString());
         if (Files.isDirectory(file)) {
           Files.createDirectories(copy);
+        } else if (RELOCATED.contains(file.getFileName().toString())) {
+          Files.writeString(copy, relocation.apply(Files.readString(file)));
         } else if (!OMITTED.contains(file.getFileName().toString())) {
           Files.copy(file, copy);
         }
@@ -96,14 +111,23 @@ record StoredData(Duration clockOffset) {
     return options.withCommand(command);
   }
 
-  /** Runs Herald with its clock shifted by the first argument. */
+  /**
+   * Runs Herald with its clock shifted by the first argument. The clock has already run for so long
+   * that the node trusts it. Otherwise, a message that is wrongly taken for expired would outlive
+   * the test.
+   */
   static final class ShiftedNode {
     private ShiftedNode() {}
 
     public static void main(String[] arguments) throws Exception {
       Instant epoch = Instant.EPOCH.minus(Duration.parse(arguments[0]));
-      NodeClock.install(
-          new NodeClock(() -> Duration.between(epoch, Instant.now()).toNanos(), System::nanoTime));
+      AtomicLong earlier = new AtomicLong(NodeClock.ERROR_MAX.toNanos());
+      NodeClock clock =
+          new NodeClock(
+              () -> Duration.between(epoch, Instant.now()).toNanos() - earlier.get(),
+              () -> System.nanoTime() - earlier.get());
+      earlier.set(0);
+      NodeClock.install(clock);
       Main.main(Arrays.copyOfRange(arguments, 1, arguments.length));
     }
   }
