@@ -25,8 +25,8 @@ import java.util.zip.ZipFile;
  * a library has changed, its launcher builds it with Maven, which takes minutes.
  */
 public final class PreviousBuild {
-  /** After a release, this becomes the commit of that release. */
-  private static final String COMMIT = "f3816871b897cb83bffae317a2e8ede63d2c7889";
+  /** The newest release, which is the one with the newest {@code data-VERSION} samples. */
+  public static final String COMMIT = "f3816871b897cb83bffae317a2e8ede63d2c7889";
 
   private static final List<String> MODULES =
       List.of(
