@@ -287,6 +287,9 @@ final class Node {
       runTopics();
       stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
       awaitListed(stored);
+      nsqd.migrateInCluster(
+          new ImportService(broker, store, settings.broker().maxMsgSize()),
+          shutdown.unlessEnded(new CompletableFuture<Done>()));
     }
     announce(self, stored.size());
   }

@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.apps.nsqd.ImportConflict;
 import io.herald.apps.nsqd.NsqdFixtures;
 import io.herald.apps.nsqd.StartupImport;
+import io.herald.broker.imports.ImportBatch;
 import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -24,6 +25,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.URI;
+import java.net.URLEncoder;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
@@ -104,7 +106,7 @@ class NsqdImportTest {
     node.stop();
 
     NsqdFixtures.install("second", data);
-    shell(choices("have changed since they were imported").get(2));
+    shell(choices("have changed since they were imported").get(6));
     unused = node.startAgain();
     assertThat(depths()).as("nsqd's state").containsKey("payments");
     node.post("/topic/delete?topic=payments");
@@ -112,10 +114,10 @@ class NsqdImportTest {
 
     Files.delete(data.resolve("herald-import"));
     List<String> choices = choices("already has topics");
-    shell(choices.get(4));
+    shell(choices.get(2));
     unused = node.startAgain();
     assertThat(depths()).as("Herald's state").containsKey("logs").doesNotContainKey("payments");
-    node.herald(choices.get(6).strip().replaceFirst("herald ", "").split(" ", -1));
+    node.herald(choices.get(4).strip().replaceFirst("herald ", "").split(" ", -1));
     assertThat(depths()).as("both").containsKey("payments");
   }
 
@@ -175,6 +177,49 @@ class NsqdImportTest {
     assertThat(depths()).hasToString("{large=0, large:a=40, large:b=40}");
     assertReceives("large", "a", bodies);
     assertReceives("large", "b", bodies);
+  }
+
+  /** The store has the second batch, but a kill has kept it out of the log. */
+  @Test
+  void theLogOfAnEarlierBuildIsCompletedAndReplaced(@TempDir Path other) throws Exception {
+    node = new NodeUnderTest(data, "--dedup-window=1ms");
+    node.post("/topic/create?topic=large");
+    node.post("/channel/create?topic=large&channel=a");
+    String key =
+        "large:a Mark[file=0, offset=1100342, id=000000000000000b]"
+            + "Mark[file=0, offset=2100662, id=0000000000000015]22";
+    List<String> bodies = writeLargeQueues();
+    importToA(bodies.subList(0, 11), "first");
+    importToA(bodies.subList(11, 22), key);
+    node.stop();
+    Path log = data.resolve("nsqd-import");
+    Files.writeString(log, "batch large:a 0 1000310 000000000000000a 0 11\nbatch lar");
+
+    NodeUnderTest elsewhere = new NodeUnderTest(other);
+    String rejection = elsewhere.herald(List.of(1), "import", data.toString());
+    elsewhere.stop();
+    assertThat(rejection).contains("by the node in " + data);
+
+    var unused = node.startAgain();
+    assertThat(log).doesNotExist();
+    node.restart();
+    assertThat(depths()).hasToString("{large=0, large:a=40, large:b=40}");
+    assertReceives("large", "a", bodies);
+  }
+
+  private void importToA(List<String> bodies, String key) throws Exception {
+    var messages = bodies.stream().map(it -> new ImportBatch.Message(1, it.getBytes(UTF_8)));
+    URI uri =
+        URI.create(
+            "http://%s/import/messages?topic=large&channel=a&site_id=%s&once=%s"
+                .formatted(
+                    node.running().http(),
+                    node.get("/import/store").path("site_id").asText(),
+                    URLEncoder.encode(key, UTF_8)));
+    var body = HttpRequest.BodyPublishers.ofByteArray(new ImportBatch(messages.toList()).encode());
+    HttpRequest request = HttpRequest.newBuilder(uri).POST(body).build();
+    var response = HttpClient.newHttpClient().send(request, BodyHandlers.ofString());
+    assertThat(response.statusCode()).as(response.body()).isEqualTo(200);
   }
 
   /** Two channels with 40 messages each, in batches of 11, 11, 11, 4 and 3. */

@@ -5,6 +5,7 @@ import io.herald.apps.nsqd.ImportConflict;
 import io.herald.apps.nsqd.Inventory;
 import io.herald.apps.nsqd.NsqdFiles;
 import io.herald.apps.nsqd.NsqdImport;
+import io.herald.apps.nsqd.StartupImport;
 import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
@@ -15,7 +16,6 @@ import io.herald.protocol.name.ChannelName;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -34,9 +34,6 @@ import picocli.CommandLine.Parameters;
           + " repeating the command resumes an interrupted import, and skips a finished one."
     })
 public final class ImportCommand implements Callable<Integer> {
-  /** Long enough for a failover, or for a node to restart. */
-  static final Duration RETRY_TIMEOUT = Duration.ofMinutes(2);
-
   private final PrintStream out;
   private final PrintStream err;
 
@@ -59,12 +56,16 @@ public final class ImportCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     Destination cluster = new Remote(node.client());
     try (NsqdFiles files = lock()) {
-      NsqdImport nsqd = new NsqdImport(files, cluster, RETRY_TIMEOUT, err::println);
+      NsqdImport nsqd = new NsqdImport(files, cluster, NsqdImport.RETRY_TIMEOUT, err::println);
       switch (nsqd.state()) {
         case FINISHED ->
             out.println("nsqd's files in " + files.directory() + " are already imported");
         case OTHER_STORE, OTHER_FILES -> throw new NodeException(conflict(nsqd, files));
-        case NEW, INTERRUPTED -> run(nsqd);
+        case INTERRUPTED -> run(nsqd);
+        case NEW -> {
+          StartupImport.requireNoLog(files.directory());
+          run(nsqd);
+        }
       }
     } catch (IOException failure) {
       throw new NodeException("cannot import: " + FileErrors.describe(failure), failure);

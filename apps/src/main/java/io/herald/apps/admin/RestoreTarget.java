@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.nsqd.NsqdImport;
 import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.request.OrderingRules;
@@ -275,7 +276,7 @@ final class RestoreTarget {
         return request.send();
       } catch (NodeException failure) {
         long waited = System.nanoTime() - begun;
-        if (!failure.isTemporary() || waited >= ImportCommand.RETRY_TIMEOUT.toNanos()) {
+        if (!failure.isTemporary() || waited >= NsqdImport.RETRY_TIMEOUT.toNanos()) {
           throw failure;
         } else if (retryLines.allows(System.nanoTime())) {
           err.println("retrying: " + failure.getMessage());

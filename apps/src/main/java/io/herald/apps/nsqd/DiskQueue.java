@@ -43,7 +43,10 @@ final class DiskQueue implements Closeable {
   private static final Pattern META =
       Pattern.compile("-?\\d+\n(\\d{1,18}),(\\d{1,18})\n(\\d{1,18}),(\\d{1,18})\n");
 
-  private record Header(int bodyBytes, long timestampNanos) {}
+  /** Identifies a record. The ID is needed because nsqd reuses positions in a re-created queue. */
+  record Mark(long file, long offset, String id) {}
+
+  private record Header(int bodyBytes, long timestampNanos, String id) {}
 
   private final NavigableMap<Long, Path> files;
   private final long bodyBytesMax;
@@ -52,6 +55,7 @@ final class DiskQueue implements Closeable {
   private long offset;
   private long fileBytes;
   private DataInputStream in; // null between files
+  private Mark mark; // null before the first message
 
   /**
    * Creates a reader, which must then be {@linkplain #start started}.
@@ -70,6 +74,29 @@ final class DiskQueue implements Closeable {
     if (FileStatus.exists(meta)) { // nsqd removes it when a queue is emptied
       readMeta(meta);
     }
+  }
+
+  /** Moves a reader that has just started behind a record, if the queue still contains it. */
+  void skipThrough(Mark last) throws IOException {
+    boolean isUnread = last.file() > file || (last.file() == file && last.offset() >= offset);
+    if (!isUnread || !files.containsKey(last.file())) {
+      return;
+    }
+    try {
+      open(last.file(), last.offset());
+      Optional<Header> found = header(last.offset()).filter(it -> it.id().equals(last.id()));
+      if (found.isPresent()) {
+        file = last.file();
+        offset = last.offset() + HEADER_BYTES + found.get().bodyBytes();
+      }
+    } finally {
+      close();
+    }
+  }
+
+  /** The record of the last message that {@link #next} has returned. */
+  Mark mark() {
+    return mark;
   }
 
   private void readMeta(Path meta) throws IOException {
@@ -150,7 +177,10 @@ final class DiskQueue implements Closeable {
     for (int n = ID_AT; n < HEADER_BYTES; n++) {
       isValid &= bytes[n] > ' ';
     }
-    return isValid ? Optional.of(new Header((int) bodyBytes, fields.getLong())) : Optional.empty();
+    String id = new String(bytes, ID_AT, HEADER_BYTES - ID_AT, ISO_8859_1);
+    return isValid
+        ? Optional.of(new Header((int) bodyBytes, fields.getLong(), id))
+        : Optional.empty();
   }
 
   private Message message(Header header) throws IOException {
@@ -161,6 +191,7 @@ final class DiskQueue implements Closeable {
     }
     byte[] body = new byte[header.bodyBytes()];
     in.readFully(body);
+    mark = new Mark(file, offset, header.id());
     offset += HEADER_BYTES + body.length;
     return new Message(header.timestampNanos(), body);
   }

@@ -47,13 +47,13 @@ public final class ImportConflict extends IllegalStateException {
     }
     return List.of(
         "Herald does not merge two histories. Choose one, and start Herald again.",
-        "To continue with nsqd's messages, and set Herald's aside:",
-        "  (cd %s && mkdir herald-%s && mv %s herald-%2$s) && %4$s"
-            .formatted(quoted(store), now, storeFiles(), deleteRecord),
         "To continue with Herald's messages, and set nsqd's aside:",
         moveNsqd,
         "To deliver the messages of both, some of them twice, run this after that start:",
-        "  herald import " + aside);
+        "  herald import " + aside,
+        "To continue with nsqd's messages only, and set Herald's aside:",
+        "  (cd %s && mkdir herald-%s && mv %s herald-%2$s) && %4$s"
+            .formatted(quoted(store), now, storeFiles(), deleteRecord));
   }
 
   private String storeFiles() {

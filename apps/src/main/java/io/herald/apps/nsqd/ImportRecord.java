@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
@@ -25,6 +26,8 @@ import java.util.Set;
  *   running  0000000000000120000     or "finished", and the number of messages that are stored
  *   {"id":…}                         the {@link Header}, as JSON
  * </pre>
+ *
+ * <p>This is version 1 of the file, which has no {@linkplain FileFormat version line}.
  *
  * @param imported counts messages in the order of the import, which depends only on nsqd's files
  */
@@ -60,6 +63,7 @@ record ImportRecord(Path file, Header header, boolean isFinished, long imported)
     if (!FileStatus.exists(file)) {
       return Optional.empty();
     }
+    FileFormat.check(file);
     String[] lines = new String(Files.readAllBytes(file), UTF_8).split("\n", 2);
     String damaged =
         file
@@ -79,9 +83,10 @@ record ImportRecord(Path file, Header header, boolean isFinished, long imported)
     }
   }
 
-  /** Durably records that an import begins. */
-  static ImportRecord begin(Path directory, Header header) throws IOException {
-    ImportRecord record = new ImportRecord(directory.resolve(FILE), header, false, 0);
+  /** Durably writes a whole record. */
+  static ImportRecord write(Path directory, Header header, boolean isFinished, long imported)
+      throws IOException {
+    ImportRecord record = new ImportRecord(directory.resolve(FILE), header, isFinished, imported);
     String text = record.firstLine() + JSON.writeValueAsString(header) + "\n";
     try {
       PrivateDirectory.replace(record.file, text.getBytes(UTF_8));

@@ -33,6 +33,9 @@ import java.util.function.Consumer;
  * <p>It buffers one batch at a time. Not thread-safe.
  */
 public final class NsqdImport {
+  /** Long enough for a failover, or for a node to restart. */
+  public static final Duration RETRY_TIMEOUT = Duration.ofMinutes(2);
+
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(5));
 
   /** Other writers share the disks, so their space is checked again after this many batches. */
@@ -53,7 +56,7 @@ public final class NsqdImport {
     OTHER_FILES
   }
 
-  private interface Call<T> {
+  interface Call<T> {
     T run() throws IOException;
   }
 
@@ -212,14 +215,17 @@ public final class NsqdImport {
   public void run() throws IOException {
     requireSpace();
     if (record.isEmpty()) {
-      record = Optional.of(ImportRecord.begin(files.directory(), newHeader()));
+      record =
+          Optional.of(
+              ImportRecord.write(
+                  files.directory(), newHeader(inventory(), findPauses()), false, 0));
     }
     declareAll();
     long first = 0;
     for (Entry entry : inventory().entries()) {
       // A pause of the topic would also hold back the channel queues, which come before it.
       if (entry.target().channel().isEmpty() && pauses(entry) && imported() <= first) {
-        declare(entry, true);
+        declare(entry.target(), true);
       }
       if (imported() < first + entry.messages()) {
         importQueue(entry, imported() - first);
@@ -230,14 +236,33 @@ public final class NsqdImport {
     record = Optional.of(record.orElseThrow().with(true, first));
   }
 
-  private ImportRecord.Header newHeader() throws IOException {
+  /** Whether the record says that this store has received messages, or all that there were. */
+  boolean isRecordedHere() {
+    return record
+        .filter(found -> found.header().siteId().equals(store.siteId()))
+        .filter(found -> found.isFinished() || found.imported() > 0)
+        .isPresent();
+  }
+
+  /** Records that the store has everything, although this class has not imported it. */
+  void recordAsFinished() throws IOException {
+    Inventory all = Inventory.of(files, Integer.MAX_VALUE); // --max-msg-size may have been higher
+    ImportRecord.Header header = newHeader(all, Set.of());
+    record = Optional.of(ImportRecord.write(files.directory(), header, true, all.messages()));
+  }
+
+  long maxMsgSize() {
+    return store.maxMsgSize();
+  }
+
+  private ImportRecord.Header newHeader(Inventory all, Set<String> pauses) {
     return new ImportRecord.Header(
         UUID.randomUUID().toString(),
         store.siteId(),
         destination.location(),
         files.stamp(),
-        inventory().fingerprint(),
-        findPauses());
+        all.fingerprint(),
+        pauses);
   }
 
   /** Creates what still needs messages, also if it was deleted after an interruption. */
@@ -247,7 +272,8 @@ public final class NsqdImport {
     for (Entry entry : inventory().entries()) {
       end += entry.messages();
       if (isBeginning || (entry.messages() > 0 && end > imported())) {
-        declare(entry, isBeginning && entry.target().channel().isPresent() && pauses(entry));
+        declare(
+            entry.target(), isBeginning && entry.target().channel().isPresent() && pauses(entry));
       }
     }
   }
@@ -256,11 +282,11 @@ public final class NsqdImport {
     return record.orElseThrow().header().pauses().contains(NsqdFiles.nameOf(entry.target()));
   }
 
-  private void declare(Entry entry, boolean pauses) throws IOException {
+  void declare(Target target, boolean pauses) throws IOException {
     retried(
         () -> {
-          destination.declare(store.siteId(), entry.target(), pauses);
-          return entry;
+          destination.declare(store.siteId(), target, pauses);
+          return target;
         });
   }
 
@@ -306,12 +332,16 @@ public final class NsqdImport {
     if (++batches % BATCHES_PER_CHECK == 0) {
       retried(this::requireSpaceLeft);
     }
+    append(entry.target(), key, batch);
+    record = Optional.of(before.with(false, before.imported() + batch.messages().size()));
+  }
+
+  void append(Target target, String key, ImportBatch batch) throws IOException {
     retried(
         () -> {
-          destination.append(store.siteId(), entry.target(), key, batch);
+          destination.append(store.siteId(), target, key, batch);
           return batch;
         });
-    record = Optional.of(before.with(false, before.imported() + batch.messages().size()));
   }
 
   /** A shortage may be temporary, because the Raft logs and uncompressed segments shrink. */
@@ -326,7 +356,7 @@ public final class NsqdImport {
     return now;
   }
 
-  private <T> T retried(Call<T> call) throws IOException {
+  <T> T retried(Call<T> call) throws IOException {
     long begun = System.nanoTime();
     for (int retries = 0; ; retries++) {
       try {

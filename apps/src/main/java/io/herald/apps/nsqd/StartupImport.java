@@ -7,6 +7,7 @@ import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.broker.request.BrokerException;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.LoadedSettings;
 import io.herald.config.SettingOrigin;
 import io.herald.persistence.journal.DataDirectory;
@@ -28,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * What a starting node does about nsqd's files in its {@code --data-path} or, without that flag, in
  * nsqd's default, the working directory. With the embedded store, it imports them before it serves
  * clients, and keeps nsqd's lock until it stops. With a shared store, it only points to {@code
- * herald import}.
+ * herald import}. With any store, it completes the import that an {@link ImportLog} describes.
  */
 public final class StartupImport implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(StartupImport.class);
@@ -37,14 +38,14 @@ public final class StartupImport implements AutoCloseable {
 
   private final Path store;
   private final Optional<NsqdFiles> files;
-  private final List<String> warnings;
+  private final Optional<Path> besideCluster; // nsqd's directory, if the store is shared
   private volatile boolean isRunning;
   private boolean mustErase;
 
-  private StartupImport(Path store, Optional<NsqdFiles> files, List<String> warnings) {
+  private StartupImport(Path store, Optional<NsqdFiles> files, Optional<Path> besideCluster) {
     this.store = store;
     this.files = files;
-    this.warnings = warnings;
+    this.besideCluster = besideCluster;
   }
 
   /**
@@ -66,17 +67,35 @@ public final class StartupImport implements AutoCloseable {
                   && FileStatus.exists(above.resolve(ImportRecord.FILE)));
       Path nsqd = isTied && NsqdFiles.areIn(above) ? above : store;
       if (!NsqdFiles.areIn(nsqd)) {
-        return new StartupImport(store, Optional.empty(), List.of());
+        return new StartupImport(store, Optional.empty(), Optional.empty());
       } else if (loaded.settings().store().store().isShared()) {
-        return new StartupImport(store, Optional.empty(), reminder(nsqd));
+        return new StartupImport(store, Optional.empty(), Optional.of(nsqd));
       }
-      NsqdFiles files =
-          NsqdFiles.lock(nsqd, warning -> LOG.warn("{}", warning))
-              .orElseThrow(() -> new IllegalStateException(inUse(nsqd)));
-      return new StartupImport(store, Optional.of(files), List.of());
+      NsqdFiles files = lock(nsqd).orElseThrow(() -> new IllegalStateException(inUse(nsqd)));
+      return new StartupImport(store, Optional.of(files), Optional.empty());
     } catch (IOException failure) {
       throw new IllegalStateException(
           "cannot check for nsqd's files: " + FileErrors.describe(failure));
+    }
+  }
+
+  private static Optional<NsqdFiles> lock(Path nsqd) throws IOException {
+    return NsqdFiles.lock(nsqd, warning -> LOG.warn("{}", warning));
+  }
+
+  /**
+   * Fails if a data directory in or at nsqd's directory has an {@link ImportLog}. That log does not
+   * name its store, so only the node of that data directory can continue it.
+   */
+  public static void requireNoLog(Path nsqd) throws IOException {
+    for (Path store : List.of(nsqd, nsqd.resolve(DEFAULT_NAME))) {
+      if (ImportLog.isIn(store)) {
+        throw new IOException(
+            ("nsqd's files in %s were imported, at least in part, by the node in %s. Start that"
+                    + " node as before, and it completes the import. To import all that they"
+                    + " contain now, which may repeat messages, run rm %s and repeat this command")
+                .formatted(nsqd, store, ImportConflict.quoted(ImportLog.fileIn(store))));
+      }
     }
   }
 
@@ -117,7 +136,7 @@ public final class StartupImport implements AutoCloseable {
 
   /** Warnings for the startup banner. */
   public List<String> warnings() {
-    return warnings;
+    return besideCluster.map(StartupImport::reminder).orElse(List.of());
   }
 
   /** Whether topics are being imported, during which no client can create one. Thread-safe. */
@@ -143,15 +162,26 @@ public final class StartupImport implements AutoCloseable {
       return;
     }
     boolean hasTopics = findTopics.call();
-    Destination local = new Local(store.toString(), service, shutdown.toCompletableFuture());
+    Local local = new Local(store.toString(), service, shutdown.toCompletableFuture());
     try {
       var nsqd = new NsqdImport(files.get(), local, Duration.ZERO, line -> LOG.info("{}", line));
+      if (ImportLog.isIn(store)) {
+        AutoCloseable open = probes.call();
+        try (open) {
+          migrate(files.get(), nsqd, local);
+        }
+        if (nsqd.state() == NsqdImport.State.NEW) { // the log is complete, but had to stay
+          return;
+        }
+      }
       if (isNeeded(nsqd, hasTopics)) {
         AutoCloseable open = probes.call();
         try (open) {
           run(nsqd, hasTopics);
         }
       }
+    } catch (LaterFormatException later) {
+      throw new IllegalStateException(later.getMessage());
     } catch (IOException failure) {
       throw new IllegalStateException(
           "cannot import nsqd's files in %s: %s. They are unchanged%s"
@@ -161,6 +191,41 @@ public final class StartupImport implements AutoCloseable {
                   mustErase
                       ? ", and nothing was kept of the import"
                       : ", and the next start resumes the import"));
+    }
+  }
+
+  /**
+   * With a shared store, completes the import that an {@link ImportLog} describes. Blocks. A
+   * failure is only logged, because the cluster needs this node.
+   */
+  public void migrateInCluster(ImportService service, CompletionStage<?> shutdown) {
+    try {
+      if (besideCluster.isPresent() && ImportLog.isIn(store)) {
+        Path directory = besideCluster.get();
+        Local local = new Local(store.toString(), service, shutdown.toCompletableFuture());
+        try (NsqdFiles locked =
+            lock(directory).orElseThrow(() -> new IOException("another process is using them"))) {
+          Duration timeout = NsqdImport.RETRY_TIMEOUT;
+          migrate(locked, new NsqdImport(locked, local, timeout, LOG::info), local);
+        }
+      }
+    } catch (IOException | BrokerException failure) {
+      LOG.warn(
+          "Cannot complete the import of nsqd's files in {}: {}. The next start resumes it",
+          besideCluster.get(),
+          failure instanceof IOException ? FileErrors.describe(failure) : failure.getMessage());
+    }
+  }
+
+  private void migrate(NsqdFiles locked, NsqdImport nsqd, Local local) throws IOException {
+    LOG.info("Completing the import that {} describes", ImportLog.fileIn(store));
+    isRunning = true;
+    try {
+      new ImportMigration(
+              locked, nsqd, store, (target, key) -> nsqd.retried(() -> local.has(target, key)))
+          .run();
+    } finally {
+      isRunning = false;
     }
   }
 
@@ -240,6 +305,10 @@ public final class StartupImport implements AutoCloseable {
       await(target, service.append(target, DedupKey.of(key), batch));
     }
 
+    boolean has(Target target, String key) throws IOException {
+      return await(target, service.hasRecent(target.topic(), DedupKey.of(key)));
+    }
+
     private <T> T await(Target target, CompletionStage<T> request) throws IOException {
       try {
         CompletableFuture<T> reply = request.toCompletableFuture();
@@ -247,7 +316,11 @@ public final class StartupImport implements AutoCloseable {
         return reply.join();
       } catch (CompletionException failure) {
         if (BrokerException.unwrap(failure) instanceof BrokerException error) {
-          throw new IOException(target + ": " + error.getMessage(), error);
+          String problem = target + ": " + error.getMessage();
+          throw switch (error.reason()) {
+            case NOT_STORED, NOT_AVAILABLE, OUTCOME_UNKNOWN -> new Unavailable(problem);
+            default -> new IOException(problem, error);
+          };
         }
         throw failure.getCause() instanceof RuntimeException cause ? cause : failure;
       }

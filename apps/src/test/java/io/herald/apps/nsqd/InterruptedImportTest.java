@@ -9,7 +9,9 @@ import io.herald.broker.imports.ImportService.Disk;
 import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
+import io.herald.common.format.LaterFormatException;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,6 +32,7 @@ class InterruptedImportTest {
     final List<String> changes = new ArrayList<>();
     final Set<String> keys = new HashSet<>();
     List<Disk> disks = List.of();
+    boolean isDeduplicating = true;
     int stepsUntilFailure = Integer.MAX_VALUE;
 
     /** Each change has a step before it and one after it, where its response can be lost. */
@@ -79,7 +82,7 @@ class InterruptedImportTest {
     public void append(String siteId, Target target, String key, ImportBatch batch)
         throws IOException {
       step();
-      if (keys.add(key)) {
+      if (keys.add(key) || !isDeduplicating) {
         batch.messages().forEach(it -> changes.add(target + ": " + new String(it.body(), UTF_8)));
       }
       step();
@@ -114,6 +117,49 @@ class InterruptedImportTest {
       run(store, Duration.ZERO);
       assertThat(store.changes).as("after step %d", step).isEqualTo(whole.changes);
     }
+  }
+
+  private void migrate(Store store) throws IOException {
+    try (NsqdFiles files = NsqdFiles.lock(data, warning -> {}).orElseThrow()) {
+      var nsqd = new NsqdImport(files, store, Duration.ZERO, line -> {});
+      new ImportMigration(files, nsqd, data, (target, key) -> store.keys.contains(key)).run();
+    }
+  }
+
+  @Test
+  void aMigrationThatIsInterruptedAnywhereCompletesTheImport() throws IOException {
+    Store whole = new Store();
+    run(whole, Duration.ZERO);
+    for (int step = 0; step < Integer.MAX_VALUE - whole.stepsUntilFailure; step++) {
+      ImportRecord.delete(data);
+      Files.writeString(ImportLog.fileIn(data), "batch torn");
+      Store store = new Store();
+      store.isDeduplicating = false;
+      store.stepsUntilFailure = step;
+      assertThatThrownBy(() -> migrate(store)).hasMessage("interrupted");
+      migrate(store);
+      assertThat(store.changes).as("after step %d", step).isEqualTo(whole.changes);
+      assertThat(ImportRecord.read(data).orElseThrow().isFinished()).isTrue();
+      assertThat(ImportLog.fileIn(data)).doesNotExist();
+    }
+  }
+
+  @Test
+  void aLogThatACrashHasLeftBesideTheRecordIsDeleted() throws IOException {
+    run(new Store(), Duration.ZERO);
+    Files.createFile(ImportLog.fileIn(data));
+    Store store = new Store();
+    migrate(store);
+    assertThat(store.changes).isEmpty();
+    assertThat(ImportLog.fileIn(data)).doesNotExist();
+  }
+
+  @Test
+  void aRecordOfALaterReleaseIsRefusedAndKept() throws IOException {
+    Path record = Files.writeString(data.resolve(ImportRecord.FILE), "herald-format 2\n?");
+    assertThatThrownBy(() -> run(new Store(), Duration.ZERO))
+        .isInstanceOf(LaterFormatException.class);
+    assertThat(record).hasContent("herald-format 2\n?");
   }
 
   @Test

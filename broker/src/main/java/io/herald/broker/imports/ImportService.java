@@ -7,12 +7,16 @@ import io.herald.broker.Broker;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
+import io.herald.broker.inspect.MessageFilter;
+import io.herald.broker.inspect.SearchMessages;
+import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.message.DedupKey;
@@ -37,6 +41,9 @@ import java.util.stream.LongStream;
 public final class ImportService {
   /** A retry must reach the partition that has seen its deduplication key. */
   private static final int PARTITION = 0;
+
+  /** How far {@link #hasRecent} searches. */
+  private static final long RECENT_BYTES = 64 << 20;
 
   /**
    * The broker treats messages without a publisher as internal, like dead letters, and would let
@@ -175,6 +182,20 @@ public final class ImportService {
         target.channel.isPresent()
             ? new PauseChannel(target.channel.get(), true)
             : new PauseTopic(true));
+  }
+
+  /**
+   * Whether the newest messages of a topic include an appended batch. Unlike deduplication, this
+   * has no time limit.
+   */
+  public CompletionStage<Boolean> hasRecent(TopicName topic, DedupKey key) {
+    MessageFilter filter = MessageFilter.storedWith(key);
+    return broker
+        .ask(
+            topic,
+            new SearchMessages(
+                PARTITION, SeekTarget.BEGINNING, Long.MAX_VALUE, filter, 1, RECENT_BYTES, 0, true))
+        .thenApply(all -> !all.as(SearchFound.class).get(PARTITION).hits().isEmpty());
   }
 
   public CompletionStage<Published> append(Target target, DedupKey key, ImportBatch batch) {

@@ -58,6 +58,7 @@ public final class DataDirectory implements AutoCloseable {
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
   public static final String FORMAT_FILE = "format";
+  public static final String NSQD_IMPORT = "nsqd-import";
 
   /** Every file and subdirectory that Herald may create at the top level of a data directory. */
   public static final Set<String> NAMES =
@@ -83,6 +84,7 @@ public final class DataDirectory implements AutoCloseable {
           "history",
           "journal",
           LOCK,
+          NSQD_IMPORT,
           "raft",
           "raft.gone",
           "raft.new",
