@@ -8,6 +8,7 @@ import akka.actor.typed.Props;
 import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.Broker;
+import io.herald.broker.partition.ImportedRanges;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
@@ -108,6 +109,7 @@ public final class TopicSettingsSync {
     List<Value> values = new ArrayList<>(topic.paused() ? List.of(Value.TOPIC_PAUSED) : List.of());
     Map<String, String> own =
         new TreeMap<>(config.topic().with(TopicSettings.discovering(false)).byName());
+    own.entrySet().removeIf(ImportedRanges::isRange);
     own.forEach((name, value) -> values.add(new Value(Optional.empty(), name, value)));
     for (ChannelName channel : config.channels().keySet()) {
       if (!channel.isEphemeral() && !topic.name().isEphemeral()) {

@@ -155,6 +155,7 @@ final class PartitionLog {
   private long segmentNumber; // 0 until the first segment has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private Audiences audiences = Audiences.NONE; // those of the manifest and the open segment
+  private Audiences imported = Audiences.NONE; // see ImportedRanges
   private MessageBatch writing;
   private long tail;
   private long keysFrom; // deduplication keys below this offset were evicted to save memory
@@ -415,7 +416,7 @@ final class PartitionLog {
               recovered.lostMessages());
     }
     segmentState = recovered;
-    audiences = manifest.state().audiences().and(recovered.audiences());
+    audiences = manifest.state().audiences().and(recovered.audiences()).and(imported);
     if (!isResuming) {
       snapshotSequenceNr = 0;
     }
@@ -524,6 +525,11 @@ final class PartitionLog {
   /** The stored messages that are for a single channel. */
   Audiences audiences() {
     return audiences;
+  }
+
+  void addAudiences(Audiences confirmed) {
+    imported = confirmed;
+    audiences = audiences.and(confirmed);
   }
 
   Restores restores() {

@@ -553,16 +553,35 @@ public final class TopicPartition extends AbstractOnMessageBehavior<Command> {
         stats.continueFrom(MESSAGE_BYTES, log.publishedBytes());
       }
       directory.runs(getContext().getSelf(), log.key, phase != Phase.DELETING);
-      channels.start(
-          () -> {
-            log.shared.stats().topic(id.topic()).partitionLoaded(id.index());
-            topic.tell(new TopicProtocol.PartitionReady());
-          });
+      channels.start(this::addImportedRanges);
       if (phase == Phase.ACTIVE) {
         lifecycle.start();
       }
     }
     writeNext();
+  }
+
+  /** The last step of the start, so that the first statistics already have the right depths. */
+  private void addImportedRanges() {
+    Audiences ranges = ImportedRanges.in(channels.state().config().topic()).from(log.firstOffset());
+    if (id.index() != 0 || ranges.equals(Audiences.NONE)) {
+      reportReady();
+      return;
+    }
+    log.whenIfEver(
+        ImportedRanges.areConfirmed(ranges, requests.history().withCompacted()),
+        (areConfirmed, never) -> {
+          if (areConfirmed) {
+            log.addAudiences(ranges);
+            channels.updateAudiences();
+          }
+          reportReady();
+        });
+  }
+
+  private void reportReady() {
+    log.shared.stats().topic(id.topic()).partitionLoaded(id.index());
+    topic.tell(new TopicProtocol.PartitionReady());
   }
 
   private void recoverKeys() {

@@ -15,9 +15,11 @@ import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.SeekResult;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
@@ -26,11 +28,13 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages that are for one channel only. */
@@ -104,6 +108,26 @@ class AudienceTest {
     assertThat(List.of(other.next().body(), other.next().body())).containsExactly("one", "four");
     TestConsumer c = world.subscribe("c", NEVER_MILLIS).ready(10);
     assertThat(List.of(c.next().body(), c.next().body())).containsExactly("one", "two");
+  }
+
+  /** The range exceeds the addressed batch, because the index of today's logs already has that. */
+  @ParameterizedTest
+  @CsvSource({"nsqd, 0", "10.0.0.7:1, 1"})
+  void theRangesOfAnEarlierImportApplyOnlyToItsLog(String publisher, int depthOfOther) {
+    start(Limits.WIDE);
+    var forC = PublishMetadata.of(publisher).to(new ChannelName("c"));
+    world.expectAppended(world.append(0, List.of("one"), forC));
+    world.publish("two");
+    long first = world.extent().segments().get(0).baseOffset();
+    var range = Map.of("imported-" + first, (first + 2) + " c");
+    TopicState state = world.store(new ConfigChange(Optional.empty(), range));
+    world.drain();
+    world.close();
+    world = PartitionWorld.embedded(directory, "orders", Limits.WIDE);
+    world.start(state);
+    Await.until("depth of c", () -> depth("c"), seen -> seen == 2);
+    world.publish("three", "four");
+    Await.until("depth of the other", () -> depth("other"), seen -> seen == depthOfOther + 2);
   }
 
   /** The backlogs are in sealed segments and in the open one, which nothing has snapshotted. */
