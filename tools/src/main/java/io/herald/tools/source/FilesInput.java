@@ -6,6 +6,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.FileStatus;
+import io.herald.common.format.FileFormat;
 import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
@@ -279,7 +280,10 @@ public final class FilesInput implements Input {
     }
   }
 
-  /** The positions file: one JSON object per line for each file, always rewritten in full. */
+  /**
+   * The positions file: one JSON object per line for each file, always rewritten in full. This is
+   * version 1, which has no {@linkplain FileFormat version line}.
+   */
   static final class Positions implements AutoCloseable {
     private static final ObjectMapper JSON =
         new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
@@ -329,7 +333,7 @@ public final class FilesInput implements Input {
 
     List<FilePosition> read() throws IOException {
       List<FilePosition> positions = new ArrayList<>();
-      for (String line : Files.readAllLines(file, UTF_8)) {
+      for (String line : new String(FileFormat.readJson(file), UTF_8).lines().toList()) {
         try {
           positions.add(JSON.readValue(line, FilePosition.class));
         } catch (JsonProcessingException e) {
