@@ -49,7 +49,10 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   /** Parses a line. The {@link IllegalArgumentException} for a bad one omits the credential. */
   public static CallerLine parse(String line) {
     List<String> fields = fields(line);
-    if (fields.size() <= FIRST_TOPIC) {
+    if (fields.size() == FIRST_TOPIC) {
+      throw new IllegalArgumentException(
+          "has no topics. Add * at the end of the line for all topics, or add topic patterns");
+    } else if (fields.size() < FIRST_TOPIC) {
       throw new IllegalArgumentException(
           "needs a name, a credential, roles, and topic patterns or * for all topics");
     }

@@ -108,8 +108,8 @@ class CallerListTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "a HASH read|topic patterns or * for all topics",
-        "a HASH read # *|topic patterns or * for all topics",
+        "a HASH read|has no topics. Add * at the end of the line",
+        "a HASH read # *|has no topics",
         "a HASH read * x|cannot be combined",
         "a b/c HASH read *|second field must start with sha256:, cn: or dn:",
         "a! HASH read *|the name may only contain",
