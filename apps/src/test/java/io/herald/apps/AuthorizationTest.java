@@ -491,7 +491,7 @@ class AuthorizationTest {
     expect(200, "root", "nsqd POST /pub?topic=jobs x");
     try (NsqConnection consumer = consumer("guest", "jobs")) {
       for (int attempt = 0; attempt < 11; attempt++) { // more than the default limit
-        consumer.send("REQ " + NodeUnderTest.next(consumer).id() + " 0 why=no\n");
+        consumer.send("REQ " + NodeUnderTest.next(consumer).id() + " 0 reason=no\n");
       }
       consumer.send("REQ " + NodeUnderTest.next(consumer).id() + " 0 dead=no\n");
       assertThat(consumer.reply().text()).startsWith("E_REQ_FAILED ").contains("no permission");

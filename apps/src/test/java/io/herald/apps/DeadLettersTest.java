@@ -401,7 +401,9 @@ class DeadLettersTest {
         ReceivedMessage delivery = next(consumer);
         boolean isHopeless = delivery.text().equals("hopeless");
         consumer.send(
-            "REQ " + delivery.id() + (isHopeless ? " 0 dead=no+way\n" : " 0 why=caf%C3%A9+shut\n"));
+            "REQ "
+                + delivery.id()
+                + (isHopeless ? " 0 dead=no+way\n" : " 0 reason=caf%C3%A9+shut\n"));
         if (delivery.attempt() == 10) {
           break;
         }

@@ -3,6 +3,7 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.typed.ActorRef;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.common.format.DataFormat;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
@@ -281,7 +282,7 @@ class FrozenFormatsTest {
       }
       assertThat(described.get(key)).as("two types have the same name").isEqualTo(own);
     }
-    return name;
+    return type == Outcome.class ? "String" : name; // BrokerSerializer sends its word
   }
 
   private String parts(Rule rule, Class<?> type) throws Exception {

@@ -239,7 +239,7 @@ record ConsumeRoutes(Broker broker) {
     if (problem.isPresent()) {
       throw HttpError.invalid(problem.get());
     }
-    String given = query.find("reason").or(() -> query.find("why")).or(() -> dead).orElse("");
+    String given = query.find("reason").or(() -> dead).orElse("");
     String reason = given.substring(0, Math.min(given.length(), REASON_LENGTH_MAX));
     if (reason.isEmpty() && dead.isEmpty()) {
       reject(query, "id", "needs dead=TEXT or reason=TEXT; to requeue a message, use its receipt");

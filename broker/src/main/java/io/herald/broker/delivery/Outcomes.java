@@ -40,7 +40,7 @@ public final class Outcomes {
     /** A consumer finished it. */
     FINISHED;
 
-    /** The name used in API responses. */
+    /** The name used in API responses and between nodes. */
     public String word() {
       return name().toLowerCase(Locale.ROOT);
     }

@@ -21,8 +21,7 @@ import java.util.Optional;
  * @param untilMillis in flight: when it times out; deferred: when it is due; in epoch milliseconds,
  *     otherwise 0
  * @param timeline recorded events, oldest first
- * @param outcome the {@link Outcome#word} of a message in the state {@link State#FINISHED}. It is a
- *     string, because older nodes reject unknown enum constants
+ * @param outcome how a message in the state {@link State#FINISHED} has ended
  * @param reason why it is blocked or being dead-lettered
  * @param mayBeDeadLettered whether the channel no longer knows if it has dead-lettered the message
  */
@@ -36,7 +35,7 @@ public record ChannelTrace(
     long sinceMillis,
     long untilMillis,
     List<TraceEvent> timeline,
-    Optional<String> outcome,
+    Optional<Outcome> outcome,
     Optional<String> reason,
     boolean mayBeDeadLettered) {
 
@@ -73,16 +72,16 @@ public record ChannelTrace(
     if (state != State.FINISHED) {
       return state.name().toLowerCase(Locale.ROOT);
     }
-    String known = outcome.orElse(Outcome.ENDED.word());
-    if (!known.equals(Outcome.ENDED.word()) || timeline.isEmpty()) {
-      return known;
+    Outcome known = outcome.orElse(Outcome.ENDED);
+    if (known != Outcome.ENDED || timeline.isEmpty()) {
+      return known.word();
     }
     TraceEvent last = timeline.get(timeline.size() - 1);
     // The last recorded event is the outcome, unless it is a FIN at the attempt limit of common
     // client libraries. They also send that FIN when they discard a message unprocessed.
     return last.isFinal() && !(last.isFinish() && last.attempts() == ChannelAccess.GIVE_UP_ATTEMPT)
         ? last.what()
-        : known;
+        : known.word();
   }
 
   ChannelTrace with(List<TimelineEntry> happened) {

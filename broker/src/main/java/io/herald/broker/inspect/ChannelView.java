@@ -89,7 +89,7 @@ public final class ChannelView {
         ending.atMillis(),
         0,
         List.of(),
-        Optional.of(ending.outcome().word()),
+        Optional.of(ending.outcome()),
         Optional.empty(),
         isUnknown && view.mayBeDeadLettered(offset));
   }

@@ -25,8 +25,7 @@ import java.util.Optional;
  *     the body
  * @param header {@code NAME=VALUE} of a header; empty = any
  * @param key the partition key; empty = any
- * @param dedupKey the deduplication key; empty = any. Only searches apply it, and older nodes
- *     ignore it
+ * @param dedupKey the deduplication key; empty = any. Only searches apply it
  */
 public record MessageFilter(
     String contains,

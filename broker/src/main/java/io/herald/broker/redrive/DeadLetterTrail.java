@@ -143,16 +143,9 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
                                       false),
                               () -> search(topic, partition, filter, letter.at(), false));
                         }))
-        .thenApply(hit -> hit.filter(copy -> isCopy(copy, letter)))
         // Ignore errors, so that the dead letter is still shown if its source topic is
         // deleted, forbidden or unavailable.
         .exceptionally(failure -> Optional.empty());
-  }
-
-  /** Verifies a search hit, because a node with an older version ignores the filter. */
-  private static boolean isCopy(StoredMessage hit, DeadLetter letter) {
-    return hit.audience().map(ChannelName::value).equals(Optional.of(letter.channel()))
-        && hit.bodyBytes() == letter.failed().length;
   }
 
   private CompletionStage<Optional<StoredMessage>> search(

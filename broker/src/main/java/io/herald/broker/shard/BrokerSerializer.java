@@ -20,6 +20,7 @@ import com.fasterxml.jackson.databind.jsontype.impl.TypeIdResolverBase;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
 import com.fasterxml.jackson.dataformat.cbor.CBORGenerator;
 import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.shard.StreamLayouts.Layout;
 import io.herald.broker.stats.ClientAuth;
@@ -36,6 +37,7 @@ import java.io.IOException;
 import java.io.NotSerializableException;
 import java.nio.ByteBuffer;
 import java.time.Instant;
+import java.util.Locale;
 import java.util.Optional;
 
 /**
@@ -139,6 +141,8 @@ public final class BrokerSerializer extends SerializerWithStringManifest
             ActorRef.class,
             actor -> refs.toSerializationFormat((ActorRef<?>) actor),
             refs::resolveActorRef)
+        .addText(
+            Outcome.class, Outcome::word, word -> Outcome.valueOf(word.toUpperCase(Locale.ROOT)))
         .add(BrokerException.class, Rejection.class, Rejection::of, Rejection::exception)
         .add(ClientStats.class, Client.class, Client::of, Client::stats)
         .addTo(CBORMapper.builder(cbor))

@@ -93,7 +93,7 @@ class BacklogMemoryTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"FIN ID", "TOUCH ID", "REQ ID 0 why=because"})
+  @ValueSource(strings = {"FIN ID", "TOUCH ID", "REQ ID 0 reason=because"})
   void whileMemoryIsLowSettlementsWaitForEarlierOnes(String command) {
     subscribe();
     othersUse(client.memory.bytesMax());

@@ -21,11 +21,13 @@ import com.fasterxml.jackson.dataformat.cbor.databind.CBORMapper;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage.Deliver;
 import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.inspect.ChannelTrace;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.ReadHistory.HistoryPart;
 import io.herald.broker.inspect.StoredMessage;
+import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.EmptyTopic;
@@ -293,6 +295,31 @@ class BrokerSerializerTest {
   }
 
   /** Bodies may use half of the space that an inter-node message has in addition to one command. */
+  @Test
+  void anOutcomeIsSentAsTheWordThatRelease1Shows() throws Exception {
+    var trace =
+        new ChannelTrace(
+            new ChannelName("c"),
+            ChannelTrace.State.FINISHED,
+            5,
+            "",
+            "",
+            "",
+            0,
+            0,
+            List.of(),
+            Optional.of(Outcome.GAVE_UP),
+            Optional.empty(),
+            false);
+    var message = new StoredMessage(1, 1, 0, "", Optional.empty(), "", "", 1, new byte[0]);
+    var sent = new TraceMessage.MessageTrace(message, List.of(trace));
+    byte[] bytes = serializer.toBinary(sent);
+    assertThat(new String(bytes, StandardCharsets.ISO_8859_1)).contains("gave_up");
+    var received =
+        (TraceMessage.MessageTrace) serializer.fromBinary(bytes, serializer.manifest(sent));
+    assertThat(received.channels()).containsExactly(trace);
+  }
+
   @Test
   void aThousandPeekedMessagesFitIntoOne() {
     List<ChannelPeek.Entry> entries = new ArrayList<>();

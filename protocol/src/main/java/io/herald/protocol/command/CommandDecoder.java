@@ -39,8 +39,8 @@ public final class CommandDecoder {
   private static final int FIN_AND_SPACE = 'F' << 24 | 'I' << 16 | 'N' << 8 | ' ';
   private static final int FIN_LINE_BYTES = Integer.BYTES + MessageId.LENGTH + 1;
 
-  /** The options of {@link Req}; {@code why} is the former name of {@code reason}. */
-  private static final List<String> REQ_OPTIONS = List.of("reason", "why", "dead");
+  /** The options of {@link Req}. */
+  private static final List<String> REQ_OPTIONS = List.of("reason", "dead");
 
   /** The commands that are followed by a message ID. */
   private static final List<Word> WITH_ID = List.of(Word.FIN, Word.REQ, Word.TOUCH);

@@ -311,7 +311,7 @@ class CommandDecoderTest {
                 line("REQ", ID, "7", "reason=x", "dead=true", ""),
                 line("REQ", ID, "7", "dead=a=b"),
                 line("REQ", ID, "7", "dead="),
-                line("REQ", ID, "7", "why=100%"),
+                line("REQ", ID, "7", "reason=100%"),
                 line("REQ", ID, "7", "anything")))
         .containsExactly(
             req + "café shut, isDead=false]",

@@ -69,11 +69,6 @@ public final class ServerOptions {
     private String server;
 
     @Option(
-        names = {"--http", "--lookup-http-address"},
-        hidden = true)
-    private String formerServer;
-
-    @Option(
         names = "--token",
         paramLabel = "TOKEN",
         description =
@@ -150,7 +145,7 @@ public final class ServerOptions {
 
   /** The nodes, in the order in which to try them; at least one. */
   public List<Server> servers() {
-    Optional<String> flag = flag(it -> it.server == null ? it.formerServer : it.server);
+    Optional<String> flag = flag(it -> it.server);
     String text = flag.or(() -> variable("HERALD_SERVER")).orElse("127.0.0.1");
     String source = (flag.isPresent() ? "--server=" : "HERALD_SERVER=") + text;
     boolean isTls = hasTlsOption() || text.toLowerCase(Locale.ROOT).contains("https://");
