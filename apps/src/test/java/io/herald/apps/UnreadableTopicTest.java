@@ -1,17 +1,22 @@
 package io.herald.apps;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -78,6 +83,62 @@ class UnreadableTopicTest {
       Await.until("the topic is back", () -> !isRejected(node));
       node.stop();
     }
+  }
+
+  /** Gives the last event of a log an unknown manifest, with correct checksums. */
+  private void makeUndecodable(String persistenceId) throws IOException {
+    Path file;
+    try (Stream<Path> files = Files.walk(data.resolve("journal"))) {
+      file = files.filter(each -> isLogOf(each, persistenceId)).findFirst().orElseThrow();
+    }
+    byte[] bytes = Files.readAllBytes(file);
+    ByteBuffer fields = ByteBuffer.wrap(bytes);
+    int header = new String(bytes, ISO_8859_1).lastIndexOf("HREC");
+    int body = header + 52;
+    int before = crc(bytes, header, 48);
+    bytes[body] = 'X';
+    fields.putInt(header + 44, crc(bytes, body, bytes.length - body));
+    // A CRC is linear, so the file's salt cancels out.
+    fields.putInt(header + 48, fields.getInt(header + 48) ^ before ^ crc(bytes, header, 48));
+    Files.write(file, bytes);
+  }
+
+  private static int crc(byte[] bytes, int from, int length) {
+    CRC32C crc = new CRC32C();
+    crc.update(bytes, from, length);
+    return (int) crc.getValue();
+  }
+
+  @Test
+  void anUndecodableEventIsNamedWithItsTopicBeforeAnyClientUsesIt() throws Exception {
+    List<String> kinds = List.of("topic", "manifest", "segment", "cursor");
+    NodeUnderTest node = new NodeUnderTest(data);
+    for (String kind : kinds) {
+      node.publish("bad-" + kind, "one");
+      try (NsqConnection consumer = node.consumer("bad-" + kind, "c", 1)) {
+        consumer.fin(NodeUnderTest.next(consumer).id());
+      }
+    }
+    node.stop();
+    for (String kind : kinds) {
+      makeUndecodable(kind + "|bad-" + kind);
+    }
+    String offline = verifyFiles();
+    node.startAgain();
+    String status = node.herald(List.of(3), "status", "--interval=0").replaceAll("\\s+", " ");
+    for (String kind : kinds) {
+      assertThat(offline).contains("unreadable: " + kind + "|bad-" + kind);
+      assertThat(status).contains("topic bad-" + kind + " cannot be read: ");
+    }
+    node.stop();
+  }
+
+  private String verifyFiles() {
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    PrintStream print = new PrintStream(out, true, ISO_8859_1);
+    String[] command = {"verify", "--data-path=" + data};
+    assertThat(HeraldCommand.run((settings, serving) -> null, print, print, command)).isOne();
+    return out.toString(ISO_8859_1);
   }
 
   private static boolean isRejected(NodeUnderTest node) {

@@ -3,6 +3,7 @@ package io.herald.console;
 import static io.herald.broker.stats.Count.*;
 
 import io.herald.broker.stats.ArchiveStats;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.config.Secrets;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.NodeCounters.Disk;
@@ -48,10 +49,15 @@ record ClusterCounters(
       Disk disk,
       String archiveError,
       List<String> certificateWarnings,
+      List<UnreadableTopic> unreadable,
       double publishedPerSecond,
       double finishedPerSecond) {
     private static NodeRow of(
-        Node node, Observation seen, List<TopicSum> topics, boolean isLimited) {
+        Node node,
+        Observation seen,
+        List<TopicSum> topics,
+        Predicate<String> maySee,
+        boolean isLimited) {
       NodeCounters nodeCounters = seen.now();
       boolean isKnown = seen.seconds() > 0;
       return new NodeRow(
@@ -71,6 +77,10 @@ record ClusterCounters(
               ? ArchiveStats.UNSPECIFIC_ERROR
               : nodeCounters.archiveError(),
           isLimited ? List.of() : nodeCounters.certificateWarnings(),
+          nodeCounters.unreadable().stream()
+              .filter(each -> maySee.test(each.topicName()))
+              .map(each -> isLimited ? each.withoutDetails() : each)
+              .toList(),
           isKnown ? topics.stream().mapToDouble(TopicSum::publishedPerSecond).sum() : Rates.UNKNOWN,
           isKnown ? topics.stream().mapToDouble(TopicSum::finishedPerSecond).sum() : Rates.UNKNOWN);
     }
@@ -92,7 +102,7 @@ record ClusterCounters(
               List<TopicSum> here = rows(node, seen, maySee);
               parts.put(node.name(), here);
 
-              nodes.add(NodeRow.of(node, seen, here, isLimited));
+              nodes.add(NodeRow.of(node, seen, here, maySee, isLimited));
             });
 
     List<Problem> problems = gathered.withIncomplete(seen -> seen.now().incomplete()).problems();

@@ -188,6 +188,9 @@ final class CounterPoller {
             + nodeCounters.certificateWarnings().stream()
                 .mapToLong(text -> ROW_BYTES + String.valueOf(text).length())
                 .sum()
+            + nodeCounters.unreadable().stream()
+                .mapToLong(each -> ROW_BYTES + each.reason().length())
+                .sum()
             + nodeCounters.incomplete().length();
     reply.memory().take(bytes);
     return new Moment(nodeCounters, System.nanoTime(), bytes);

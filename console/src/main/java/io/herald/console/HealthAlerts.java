@@ -3,6 +3,7 @@ package io.herald.console;
 import static io.herald.console.Paths.channel;
 import static io.herald.console.Paths.topic;
 
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.console.ClusterCounters.NodeRow;
 import io.herald.console.Nodes.Problem;
 import io.herald.http.diagnosis.ChannelWarning;
@@ -149,6 +150,8 @@ final class HealthAlerts {
   private static void addStorage(
       NodeRow node, String name, List<TopicSum> topics, List<Alert> found) {
     String path = Paths.node(node.node());
+    UnreadableTopic.warnings(name, node.unreadable(), NAMED_MAX)
+        .forEach(text -> found.add(urgent(path, "%s", text)));
     if (!node.archiveError().isEmpty()) {
       found.add(urgent(path, "Node %s has an archive error: %s.", name, node.archiveError()));
     }

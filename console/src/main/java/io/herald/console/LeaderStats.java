@@ -69,6 +69,11 @@ final class LeaderStats {
         ArrayNode all = own.get("topics") instanceof ArrayNode some ? some : own.putArray("topics");
         topics.forEach(topic -> all.add(leader.getKey().mark(topic)));
       }
+      leader
+          .getValue()
+          .json()
+          .path("unreadable")
+          .forEach(it -> own.withArray("unreadable").add(it));
     }
     Stream.concat(
             leaders.problems().stream().map(any -> SILENT_LEADER),

@@ -3,6 +3,7 @@ package io.herald.console;
 import io.herald.broker.Broker;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.DiskStats;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.config.HeraldVersion;
 import io.herald.http.stats.TopicPart;
 import io.herald.protocol.name.TopicName;
@@ -17,6 +18,7 @@ import java.util.Optional;
  * @param startTime when the node started, in Unix seconds
  * @param archiveError why requests to the archive are failing; empty if they are not
  * @param incomplete why topics may be missing; empty if none are
+ * @param unreadable the topics that the node cannot read, or not all channels of
  */
 record NodeCounters(
     String version,
@@ -27,12 +29,21 @@ record NodeCounters(
     Disk disk,
     String archiveError,
     List<String> certificateWarnings,
-    String incomplete) {
+    String incomplete,
+    List<UnreadableTopic> unreadable) {
   NodeCounters {
     version = version == null ? "" : version;
     archiveError = archiveError == null ? "" : archiveError;
     certificateWarnings = certificateWarnings == null ? List.of() : certificateWarnings;
     incomplete = incomplete == null ? "" : incomplete;
+    unreadable =
+        unreadable == null
+            ? List.of()
+            : unreadable.stream()
+                .filter(each -> each != null && each.reason() != null && each.topicName() != null)
+                .filter(each -> TopicName.isValid(each.topicName()))
+                .limit(UnreadableTopic.LISTED_MAX)
+                .toList();
     health = health == null ? "OK" : health;
     topics =
         topics == null
@@ -63,6 +74,7 @@ record NodeCounters(
         new Disk(disk.freeBytes(), disk.minFreeBytes()),
         stats.archive().error().orElse(""),
         stats.certificateWarnings(),
-        incomplete);
+        incomplete,
+        stats.unreadable(any -> true));
   }
 }

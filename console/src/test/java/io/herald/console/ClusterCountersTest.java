@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.console.CounterPoller.Observation;
 import io.herald.console.HealthAlerts.Alert;
@@ -60,7 +61,7 @@ class ClusterCountersTest {
 
   private static NodeCounters node(TopicPart... topics) {
     return new NodeCounters(
-        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", null, "");
+        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", null, "", null);
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
@@ -240,7 +241,7 @@ class ClusterCountersTest {
     assertThat(
             concerns(
                     new NodeCounters(
-                        "", "NOK - the disk is full", 0, null, null, null, "", null, ""))
+                        "", "NOK - the disk is full", 0, null, null, null, "", null, "", null))
                 .text())
         .isEqualTo("Node one:4151 is unhealthy: the disk is full.");
   }
@@ -302,10 +303,28 @@ class ClusterCountersTest {
   void lowDiskSpaceIsUrgentOnceMessagesAreDeletedEarly() {
     NodeCounters low =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(3 << 20, 2 << 20), "", null, "");
+            "",
+            "OK",
+            0,
+            List.of(),
+            new Connections(0),
+            new Disk(3 << 20, 2 << 20),
+            "",
+            null,
+            "",
+            null);
     NodeCounters full =
         new NodeCounters(
-            "", "OK", 0, List.of(), new Connections(0), new Disk(1 << 20, 2 << 20), "", null, "");
+            "",
+            "OK",
+            0,
+            List.of(),
+            new Connections(0),
+            new Disk(1 << 20, 2 << 20),
+            "",
+            null,
+            "",
+            null);
     assertThat(concerns(low).isUrgent()).isFalse();
     assertThat(concerns(full).isUrgent()).isTrue();
     assertThat(concerns(full).text()).isEqualTo("Node one:4151 has only 1 MiB of disk space left.");
@@ -320,14 +339,16 @@ class ClusterCountersTest {
     plain.counts().set(Count.STORED_BYTES, 50 << 20);
     plain.counts().set(Count.DISK_BYTES, 50 << 20);
     List<TopicPart> topics = List.of(compressed, plain, topic("remote", 0, 0, 0));
-    NodeCounters low = new NodeCounters("", "OK", 0, topics, null, new Disk(3, 2), "", null, "");
+    NodeCounters low =
+        new NodeCounters("", "OK", 0, topics, null, new Disk(3, 2), "", null, "", null);
     assertThat(concerns(low).text()).endsWith("Largest topics: photos (50 MiB), logs (9 MiB).");
   }
 
   @Test
   void aFailingArchiveIsUrgent() {
     Alert alert =
-        concerns(new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", null, ""));
+        concerns(
+            new NodeCounters("", "OK", 0, List.of(), null, null, "access denied", null, "", null));
     assertThat(alert.isUrgent()).isTrue();
     assertThat(alert.text()).isEqualTo("Node one:4151 has an archive error: access denied.");
   }
@@ -335,7 +356,8 @@ class ClusterCountersTest {
   @Test
   void anExpiringCertificateIsReportedButNotToTenants() {
     List<String> warnings = List.of("The certificate expires");
-    NodeCounters node = new NodeCounters("", "OK", 0, List.of(), null, null, "", warnings, "");
+    NodeCounters node =
+        new NodeCounters("", "OK", 0, List.of(), null, null, "", warnings, "", null);
     assertThat(concerns(node).text()).isEqualTo("Node one:4151: The certificate expires.");
     var seen = new Gathered<>(Map.of(ONE, new Observation(node, node, 0)), List.of());
     assertThat(ClusterCounters.of(seen, topic -> true, true).nodes().get(0).certificateWarnings())
@@ -343,10 +365,24 @@ class ClusterCountersTest {
   }
 
   @Test
+  void anUnreadableTopicIsUrgentAndATenantSeesNoDetails() {
+    var orders = new UnreadableTopic("orders", "topic orders cannot be read: /data is gone");
+    var other = new UnreadableTopic("other", "topic other cannot be read: /data is gone");
+    var node = new NodeCounters("", "OK", 0, null, null, null, "", null, "", List.of(orders));
+    assertThat(concerns(node).isUrgent()).isTrue();
+    assertThat(concerns(node).text()).isEqualTo("Node one:4151: " + orders.reason() + ".");
+    node = new NodeCounters("", "OK", 0, null, null, null, "", null, "", List.of(orders, other));
+    var seen = new Gathered<>(Map.of(ONE, new Observation(node, node, 0)), List.of());
+    assertThat(ClusterCounters.of(seen, "orders"::equals, true).nodes().get(0).unreadable())
+        .containsExactly(new UnreadableTopic("orders", "topic orders cannot be read"));
+  }
+
+  @Test
   void aLoadingNodeIsReported() {
     Alert alert =
         concerns(
-            new NodeCounters("", "OK", 0, List.of(), null, null, "", null, "topics are loading"));
+            new NodeCounters(
+                "", "OK", 0, List.of(), null, null, "", null, "topics are loading", null));
     assertThat(alert.isUrgent()).isFalse();
     assertThat(alert.text())
         .isEqualTo("The numbers are incomplete. Node one:4151 reports: topics are loading.");

@@ -23,6 +23,7 @@ import io.herald.broker.stats.MemoryStats;
 import io.herald.broker.stats.PartitionedCounts;
 import io.herald.broker.stats.TopicStats;
 import io.herald.broker.stats.Transport;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.text.Printable;
@@ -96,6 +97,15 @@ record StatsView(
     return Optional.of(topic)
         .filter(name -> TopicName.isValid(name) && caller.mayUse(name))
         .map(TopicName::new);
+  }
+
+  /** The selected topics that cannot be read. */
+  List<UnreadableTopic> unreadable() {
+    return stats
+        .unreadable(name -> (topic.isEmpty() || topic.equals(name)) && caller.mayUse(name))
+        .stream()
+        .map(each -> caller.isLimited() ? each.withoutDetails() : each)
+        .toList();
   }
 
   private Collection<TopicStats> visible() {
@@ -208,6 +218,10 @@ record StatsView(
             view.caller().isLimited() ? ArchiveStats.UNSPECIFIC_ERROR : archiveError.get());
       }
       writeCertificateWarnings();
+      List<UnreadableTopic> unreadable = view.unreadable();
+      if (!unreadable.isEmpty()) {
+        json.writeObjectField("unreadable", unreadable);
+      }
       json.writeEndObject();
     }
 
@@ -478,6 +492,7 @@ record StatsView(
       line("uptime %s", goText(Duration.between(start, now)));
       line("\nHealth: %s", health);
       incomplete.ifPresent(reason -> line("\nIncomplete: %s", reason));
+      view.unreadable().forEach(each -> line("   %s", each.reason()));
       if (view.includeMemory()) {
         line("\nMemory:");
         MemoryStats.read().forEach((name, value) -> line("   %-25s\t%d", name, value));

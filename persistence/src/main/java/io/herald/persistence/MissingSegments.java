@@ -49,6 +49,11 @@ public final class MissingSegments implements StoreCheck.Contents {
     }
   }
 
+  /** Drops what has been read of a log whose remaining events are unreadable. */
+  void forget(String persistenceId) {
+    states.remove(persistenceId);
+  }
+
   /** A cursor's state before its first event; see {@link PartitionId#cursorPersistenceId}. */
   private static CursorState initialCursor(String id) {
     return CursorState.startingAt(Long.parseLong(id.substring(id.lastIndexOf('|') + 1), 16));

@@ -2,6 +2,7 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.ChannelState.Coverage;
 import io.herald.http.stats.ChannelSum;
@@ -13,6 +14,9 @@ import java.util.Map;
 
 /** The responses to a request, by node. */
 final class NodeResponses {
+  /** How many unreadable topics an error message names. {@code herald status} has the others. */
+  private static final int NAMED_MAX = 3;
+
   private final NodeClient client;
   private final Map<String, JsonNode> byNode = new LinkedHashMap<>();
   private final Map<String, List<String>> nodesByProblem = new LinkedHashMap<>();
@@ -89,6 +93,18 @@ final class NodeResponses {
     return records;
   }
 
+  /** The topics that a node cannot read, according to its {@code /stats} response. */
+  List<UnreadableTopic> unreadable(String node) {
+    List<UnreadableTopic> all = new ArrayList<>();
+    if (byNode.containsKey(node)) {
+      for (JsonNode each : byNode.get(node).path("unreadable")) {
+        all.add(
+            new UnreadableTopic(each.path("topic_name").asText(), each.path("reason").asText()));
+      }
+    }
+    return all;
+  }
+
   boolean isComplete() {
     return nodesByProblem.isEmpty();
   }
@@ -112,7 +128,12 @@ final class NodeResponses {
   /** Fails the command with a one-line message if the result is incomplete. */
   void requireAll() throws NodeException {
     if (!isComplete()) {
-      throw NodeException.incomplete(String.join("; ", problems()));
+      List<String> problems = new ArrayList<>(problems());
+      byNode.keySet().stream()
+          .flatMap(node -> unreadable(node).stream())
+          .limit(NAMED_MAX)
+          .forEach(topic -> problems.add(topic.reason()));
+      throw NodeException.incomplete(String.join("; ", problems));
     }
   }
 }

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.apps.admin.Traffic.Channel;
 import io.herald.apps.admin.Traffic.Topic;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.diagnosis.Diagnosis;
@@ -38,6 +39,9 @@ import picocli.CommandLine.Mixin;
     })
 public final class StatusCommand implements Callable<Integer> {
   private static final JsonNode NO_STATS = MissingNode.getInstance();
+
+  /** For how many unreadable topics of a node the reason is shown. */
+  private static final int EXPLAINED_MAX = 20;
 
   private final PrintStream out;
 
@@ -220,6 +224,9 @@ public final class StatusCommand implements Callable<Integer> {
     warnings.addAll(healthWarnings(nodes, cluster));
     for (NodeRow each : nodes) {
       JsonNode stats = responses.byNode().getOrDefault(each.address(), NO_STATS);
+      warnings.addAll(
+          UnreadableTopic.warnings(
+              each.name(), responses.unreadable(each.address()), EXPLAINED_MAX));
       archiveWarning(each.name(), stats).ifPresent(warnings::add);
       diskWarning(each.name(), stats).ifPresent(warnings::add);
       for (JsonNode text : stats.path("certificate_warnings")) {

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.inspect.CheckConsistency.ArchiveCheck;
@@ -12,6 +13,7 @@ import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.ConsistencyReport;
 import io.herald.http.response.ResponseBodies.OfTopic;
 import io.herald.persistence.MissingSegments;
+import io.herald.persistence.UnreadableLogs;
 import io.herald.persistence.journal.DataDirectoryException;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.StoreCheck;
@@ -351,7 +353,8 @@ public final class VerifyCommand implements Callable<Integer> {
     rejectTopic("--data-path");
     StoreReport report = new StoreReport(out, node.isJson());
     var manifests = new MissingSegments();
-    report.end(StoreCheck.run(dataPath, report::damaged, manifests));
+    var unreadable = new UnreadableLogs(manifests);
+    report.end(StoreCheck.run(dataPath, report::damaged, unreadable), unreadable.reasons());
     boolean isArchiveIntact = archive.check(manifests, node.isJson() ? err : out);
     return report.isClean() && isArchiveIntact ? CLEAN : DIFFERENT;
   }
@@ -367,7 +370,10 @@ public final class VerifyCommand implements Callable<Integer> {
     private boolean isClean = true;
 
     private record Report(
-        List<RepairReport> damage, boolean isClean, @JsonUnwrapped StoreCheck.Summary seen) {}
+        List<RepairReport> damage,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, String> unreadable,
+        boolean isClean,
+        @JsonUnwrapped StoreCheck.Summary seen) {}
 
     StoreReport(PrintStream out, boolean isJson) {
       this.out = out;
@@ -387,11 +393,14 @@ public final class VerifyCommand implements Callable<Integer> {
       }
     }
 
-    void end(StoreCheck.Summary seen) {
+    /** {@code unreadable} has the reason for each log that is intact but cannot be decoded. */
+    void end(StoreCheck.Summary seen, Map<String, String> unreadable) {
+      isClean &= unreadable.isEmpty();
       if (isJson) {
-        out.println(HeraldJson.text(new Report(listed, isClean, seen)));
+        out.println(HeraldJson.text(new Report(listed, unreadable, isClean, seen)));
         return;
       }
+      unreadable.forEach((log, reason) -> out.println("unreadable: " + log + ": " + reason));
       out.println(
           "read %d records in %d files of %d logs (%s), and %d snapshots"
               .formatted(
@@ -406,7 +415,12 @@ public final class VerifyCommand implements Callable<Integer> {
                 + " batches in the commit log will be written to their logs at the next start,"
                 + " or when their missing files are back, which may repair damage at the ends of logs");
       }
-      out.println(isClean ? "nothing is damaged" : seen.damagedPlaces() + " damaged locations");
+      if (seen.damagedPlaces() > 0 || isClean) {
+        out.println(isClean ? "nothing is damaged" : seen.damagedPlaces() + " damaged locations");
+      }
+      if (!unreadable.isEmpty()) {
+        out.println(TextTable.count(unreadable.size(), "log") + " cannot be read by this release");
+      }
     }
   }
 }

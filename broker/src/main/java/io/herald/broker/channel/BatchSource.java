@@ -435,6 +435,7 @@ final class BatchSource {
       pause();
     } else if (pulled.isPresent()) {
       isLastReadEmpty = false;
+      context.hasRead(null);
       pulled.get().forEach(this::buffer);
       if (startsLongJump(batches.getLast())) {
         stopReading();

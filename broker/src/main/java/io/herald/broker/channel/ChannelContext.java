@@ -15,6 +15,7 @@ import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
@@ -77,12 +78,21 @@ record ChannelContext(
   void logUnreadable(String what, Throwable failure) {
     if (NodeArchive.causeOf(failure).isPresent() || shared.directory().isDraining()) {
       return;
+    } else if (BrokerException.decodingProblem(failure).isPresent()) {
+      hasRead(failure);
     } else if (BrokerException.unwrap(failure) instanceof IOException unreadable) {
       StoreErrorLog.report(
           spec.toString(), "cannot read " + what + ": " + FileErrors.describe(unreadable));
     } else {
       log().error("{}: cannot read {}; retrying", spec, what, failure);
     }
+  }
+
+  /** Reports whether the channel's next messages cannot be decoded; null means a good read. */
+  void hasRead(Throwable failure) {
+    Optional<String> problem = BrokerException.decodingProblem(failure);
+    problem.ifPresent(it -> StoreErrorLog.report(spec.toString(), "cannot read messages: " + it));
+    shared.stats().undecodable().set(spec.partition(), spec.name(), problem);
   }
 
   /** Runs {@code next} in the channel's actor, after the messages already in its mailbox. */

@@ -49,6 +49,7 @@ final class OldestMessage {
     if (isEmpty) {
       shown.set(Count.OLDEST, 0);
       isUnreadable = false;
+      context.hasRead(null);
       isLate = false;
       times.forgetBelow(ledger.readOffset());
       return;
@@ -104,6 +105,7 @@ final class OldestMessage {
           context.history().readOne(stored, offset),
           (batch, failure) -> {
             isUnreadable = failure != null;
+            context.hasRead(failure);
             onBatch(offset, failure == null ? batch : Optional.empty());
           });
     } else if (reply instanceof ReadReply.Missing missing && missing.nextOffset() > offset) {

@@ -24,6 +24,7 @@ import io.herald.broker.loop.FairScheduler;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.format.LaterFormatException;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.fencing.FencedEvents;
@@ -347,7 +348,8 @@ public final class EventKeeper<E, S> extends AbstractOnMessageBehavior<EventKeep
               PreRestart.instance(), state -> report(() -> failed("the store reported an error")))
           .onSignal(
               RecoveryFailed.class,
-              (state, signal) -> report(() -> failed(signal.getFailure().getMessage())))
+              (state, signal) ->
+                  report(() -> failed(LaterFormatException.messageOf(signal.getFailure()))))
           .onSignal(SnapshotCompleted.class, (state, signal) -> snapshotCompleted(signal))
           .onSignal(SnapshotFailed.class, (state, signal) -> snapshotFailed(signal))
           .onSignal(RecoveryCompleted.instance(), this::recoveryCompleted)

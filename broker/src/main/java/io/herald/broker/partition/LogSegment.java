@@ -18,6 +18,7 @@ import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.StoreErrorLog;
+import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -107,7 +108,9 @@ final class LogSegment
   public SignalHandler<SegmentState> signalHandler() {
     return newSignalHandlerBuilder()
         .onSignal(PreRestart.instance(), state -> failed("the store reported an error"))
-        .onSignal(RecoveryFailed.class, (state, signal) -> failed(signal.getFailure().getMessage()))
+        .onSignal(
+            RecoveryFailed.class,
+            (state, signal) -> failed(LaterFormatException.messageOf(signal.getFailure())))
         .onSignal(
             SnapshotFailed.class,
             (state, signal) -> snapshotFailed(persistenceId().id(), signal.getFailure()))

@@ -1,7 +1,10 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
+import io.herald.common.format.LaterFormatException;
 import io.herald.protocol.error.ErrorCode;
+import java.io.NotSerializableException;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -97,6 +100,16 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     return failure instanceof CompletionException && failure.getCause() != null
         ? unwrap(failure.getCause())
         : failure;
+  }
+
+  /** Why a stored event is intact but cannot be decoded, if that has caused the failure. */
+  public static Optional<String> decodingProblem(Throwable failure) {
+    for (Throwable each = failure; each != null; each = each.getCause()) {
+      if (each instanceof NotSerializableException) {
+        return Optional.of(String.valueOf(LaterFormatException.messageOf(each)));
+      }
+    }
+    return Optional.empty();
   }
 
   public Reason reason() {

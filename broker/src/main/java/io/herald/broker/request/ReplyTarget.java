@@ -64,6 +64,10 @@ public final class ReplyTarget {
     if (known.isPresent() && known.get().kind() != ArchiveException.Kind.LOCAL) {
       return " cannot read from the archive: " + known.get().getMessage();
     }
+    Optional<String> problem = BrokerException.decodingProblem(failure);
+    if (problem.isPresent()) {
+      return " cannot read from the store: " + problem.get();
+    }
     return BrokerException.unwrap(failure) instanceof IOException unreadable
         ? " cannot read from the store: " + FileErrors.describe(unreadable)
         : " failed";

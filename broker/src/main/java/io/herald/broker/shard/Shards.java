@@ -21,6 +21,7 @@ import io.herald.broker.request.PartitionRequest.AwaitPartition;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.ReplyCollector;
 import io.herald.broker.request.TopicRequest;
+import io.herald.broker.stats.UnreadableTopic;
 import io.herald.broker.topic.Topic;
 import io.herald.broker.topic.Topics;
 import io.herald.cluster.leadership.LeaderEpoch;
@@ -69,7 +70,11 @@ public final class Shards implements Topics.Router, Topic.Host {
   /** Retry interval for requests; longer than partitions usually need to reply. */
   private static final Duration RETRY_INTERVAL = Duration.ofSeconds(3);
 
-  private record ReadFailure(TopicOrPartition key, String reason) {}
+  private record ReadFailure(TopicOrPartition key, String reason) {
+    UnreadableTopic topic() {
+      return new UnreadableTopic(key.topic(), reason);
+    }
+  }
 
   private final ActorSystem<?> system;
   private final TopicContext shared;
@@ -118,6 +123,9 @@ public final class Shards implements Topics.Router, Topic.Host {
                                     // another leader may be able to read the topic.
                                     .filter(failure -> !isShared())
                                     .map(ReadFailure::reason)));
+    shared
+        .stats()
+        .unreadableTopics(() -> unreadable.values().stream().map(ReadFailure::topic).toList());
     Behavior<ShardHost.Command> behavior = ShardHost.create(leadership, new Factory());
     this.host = NodeActors.start(system, behavior, ShardHost.NAME, Props.empty());
     this.idle = new IdleTopics(system, shared, host, isShared());
@@ -293,7 +301,13 @@ public final class Shards implements Topics.Router, Topic.Host {
         && stored.predates(leaderEpoch.recoveredMillis(), NodeClock.millis())) {
       return reconcile(topic, stored);
     } else if (!isShared() && DamagedTopic.isDamaged(shared, topic, stored)) {
-      return DamagedTopic.repair(this, topic, stored);
+      return DamagedTopic.repair(this, topic, stored)
+          .whenComplete(
+              (state, failure) ->
+                  unreadable(
+                      TopicOrPartition.of(topic),
+                      Optional.ofNullable(failure)
+                          .map(it -> BrokerException.unwrap(it).getMessage())));
     } else if (isListed && stored.phase() == TopicState.Phase.NONE) {
       // A crash has left the topic's event log empty. Re-create the topic, because clients may
       // already have found it through lookup.

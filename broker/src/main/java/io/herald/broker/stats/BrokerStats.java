@@ -16,6 +16,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentNavigableMap;
@@ -23,6 +24,7 @@ import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -43,7 +45,9 @@ public final class BrokerStats {
   private final PublishTraffic traffic;
   private final MessageTimes times = new MessageTimes();
 
-  private final Map<Object, TopicName> unreadableChannels = new ConcurrentHashMap<>();
+  private final Map<Object, UnreadableTopic> unreadableChannels = new ConcurrentHashMap<>();
+  private final UndecodableMessages undecodable = new UndecodableMessages();
+  private volatile Supplier<List<UnreadableTopic>> unreadableTopics = List::of;
   private final AtomicLong passivations = new AtomicLong();
   private final int memQueueSize;
   private volatile Supplier<List<CertificateExpiry>> certificates = List::of;
@@ -160,7 +164,7 @@ public final class BrokerStats {
   }
 
   /** Records that a channel cannot load its cursor, so its reported depth of zero is unreliable. */
-  public void channelIsUnreadable(Object channel, TopicName topic) {
+  public void channelIsUnreadable(Object channel, UnreadableTopic topic) {
     unreadableChannels.put(channel, topic);
   }
 
@@ -171,7 +175,27 @@ public final class BrokerStats {
 
   /** Whether this topic (if empty, any topic) has a channel that cannot load its cursor. */
   public boolean hasUnreadableChannel(Optional<TopicName> topic) {
-    return topic.map(unreadableChannels::containsValue).orElse(!unreadableChannels.isEmpty());
+    return unreadableChannels.values().stream()
+        .anyMatch(each -> topic.isEmpty() || topic.get().value().equals(each.topicName()));
+  }
+
+  public UndecodableMessages undecodable() {
+    return undecodable;
+  }
+
+  /** Sets the source of the topics that have failed to load. */
+  public void unreadableTopics(Supplier<List<UnreadableTopic>> source) {
+    unreadableTopics = source;
+  }
+
+  /** The first selected topics that cannot be read, or have such a channel, by name. */
+  public List<UnreadableTopic> unreadable(Predicate<String> isSelected) {
+    Map<String, UnreadableTopic> byName = new TreeMap<>();
+    Stream.of(unreadableTopics.get(), unreadableChannels.values(), undecodable.among(topics()))
+        .flatMap(Collection::stream)
+        .filter(each -> isSelected.test(each.topicName()))
+        .forEach(each -> byName.putIfAbsent(each.topicName(), each));
+    return byName.values().stream().limit(UnreadableTopic.LISTED_MAX).toList();
   }
 
   /** Completes when the channels that are loading now have set their counters, or have failed. */

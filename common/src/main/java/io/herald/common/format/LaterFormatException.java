@@ -27,6 +27,13 @@ public final class LaterFormatException extends IOException {
     }
   }
 
+  /**
+   * The message of this exception if it has caused a failure, and otherwise that of the failure.
+   */
+  public static String messageOf(Throwable failure) {
+    return in(failure).map(Throwable::getMessage).orElse(failure.getMessage());
+  }
+
   /** Finds this exception among a failure and its causes. */
   public static Optional<LaterFormatException> in(Throwable failure) {
     for (Throwable each = failure; each != null; each = each.getCause()) {

@@ -268,7 +268,6 @@ nsqd:
       <<: *settling
       delay?: Duration=0s The time until redelivery, up to `--max-req-timeout`. It cannot be combined with `dead` or `id`.
       reason?: string Why the message failed.
-      why?: string The former name of `reason`.
       dead?: string Dead-letter the message now, with this reason.
       id?: MessageId A message in flight to a TCP consumer, which must still send FIN or REQ. Requires `dead` or `reason`.
       timestamp?: string With `id`, the message's timestamp in nanoseconds. Required if several independent nodes have the topic.
@@ -1465,9 +1464,14 @@ schemas:
       producers: ClientStats[]|null Connections that have published.
       connections: ConnectionStats
       disk?: DiskStats
+      unreadable?: UnreadableTopic[] Up to 100 topics that this node cannot read, or with a channel that it cannot read. Their numbers may be missing or too low.
       archive_error?: string Why requests to the archive are failing, if they are.
       certificate_warnings?: string[] The certificates and CAs that expire within 14 days, or have expired. Omitted for a caller who is limited to some topics.
       publish_limits?: PublishLimitStats[] The topics that have a publish limit, as far as this node's clients use them.
+  UnreadableTopic:
+    fields:
+      topic_name: TopicName
+      reason: string Has no details for a caller who is limited to some topics.
   PublishLimitStats:
     fields:
       topic_name: TopicName
