@@ -34,12 +34,18 @@ import org.slf4j.LoggerFactory;
 public final class StatusExchange {
   private static final Logger LOG = LoggerFactory.getLogger(StatusExchange.class);
 
+  private static final String INCOMPATIBLE =
+      " runs an early build of Herald 1.0.0, which cannot work with this release. Stop all nodes, and then upgrade them";
+
   private final Endpoint self;
   private final PeerCalls peers;
   private final TaskThreads threads;
 
   /** For each responding node, its latest report that included a full status. */
   private final Map<Endpoint, Report> received = new ConcurrentHashMap<>();
+
+  /** The nodes that have responded as commit 2b79d8423 does, until that has been reported. */
+  private final Set<Endpoint> incompatible = ConcurrentHashMap.newKeySet();
 
   // The next two fields are guarded by this object's lock. The version starts at a random
   // value, so that it differs after a restart.
@@ -139,11 +145,19 @@ public final class StatusExchange {
     if (report.status().isEmpty()) {
       return last.status().orElseThrow().withoutMap(report.disk());
     }
+    if (report.status().get().replicas() == null) { // it has another name there
+      incompatible.add(node);
+      throw new IOException(node + INCOMPATIBLE);
+    }
     received.put(node, report);
     return report.status().get();
   }
 
-  /** Polls the given nodes, and all nodes that they know. Omits those that do not respond. */
+  /**
+   * Polls the given nodes, and all nodes that they know. Omits those that do not respond.
+   *
+   * @throws IllegalStateException with a message for the operator, if a node is incompatible
+   */
   public Map<Endpoint, NodeStatus> pollTransitively(Collection<Endpoint> nodes) {
     Map<Endpoint, NodeStatus> answers = new HashMap<>();
     Set<Endpoint> asked = new HashSet<>();
@@ -154,6 +168,10 @@ public final class StatusExchange {
               .flatMap(NodeStatus::nodes)
               .filter(node -> !asked.contains(node))
               .toList();
+    }
+    Optional<Endpoint> early = asked.stream().filter(incompatible::remove).findAny();
+    if (early.isPresent()) {
+      throw new IllegalStateException("node " + early.get() + INCOMPATIBLE);
     }
     return answers;
   }

@@ -1,6 +1,8 @@
 package io.herald.persistence.replicated.ratis.transport;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.herald.cluster.runtime.TaskThreads;
 import io.herald.config.Endpoint;
@@ -19,6 +21,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -56,6 +59,27 @@ class StatusExchangeTest {
       current = inZone("d", 1);
       assertThat(asking.ask(node, "", false).join()).isEmpty();
       assertThat(asking.ask(node, "", false).join()).isEmpty();
+    }
+  }
+
+  @Test
+  void anEarlyBuildOfTheFirstReleaseIsNamedWithTheUpgradeStep() throws IOException {
+    var report = new Report(1, Optional.empty(), Optional.of(inZone("a", 1)));
+    String early = new String(Json.write(report), UTF_8).replace("\"replicas\"", "\"parts\"");
+    try (var server = new RaftConnections(node, Optional.empty(), TICK);
+        var client = new RaftConnections(node.withPort(1), Optional.empty(), TICK)) {
+      server.listen(
+          node,
+          0,
+          (kind, request) -> SocketCalls.answer((any, poll) -> UTF_8.encode(early), kind, request));
+      var asking = new StatusExchange(node.withPort(1), new SocketCalls(client), THREADS);
+
+      Throwable failure =
+          Await.until(
+              "it responds",
+              () -> catchThrowable(() -> asking.pollTransitively(List.of(node))),
+              Objects::nonNull);
+      assertThat(failure).hasMessageContainingAll("node " + node, "Stop all nodes");
     }
   }
 
