@@ -325,6 +325,14 @@ final class LogRecord {
       }
     }
 
+    /** Rejects a later record in bytes that are known to be intact. */
+    static void checkVersion(Object subject, ByteBuffer source, int at)
+        throws LaterFormatException {
+      if (source.limit() - at > Integer.BYTES && source.getInt(at) == MAGIC) {
+        LaterFormatException.check(subject, versionOf(source, at), VERSION);
+      }
+    }
+
     private static int versionOf(ByteBuffer source, int at) {
       return Byte.toUnsignedInt(source.get(at + 4));
     }

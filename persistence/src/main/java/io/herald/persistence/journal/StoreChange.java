@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.common.format.LaterFormatException;
 import io.herald.config.Durability;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -25,6 +26,7 @@ import java.util.function.Function;
  */
 public final class StoreChange {
   private static final long SALT = 0;
+  private static final String SUBJECT = "a change in a Raft log";
 
   private static final byte WRITE = 0;
   private static final byte SAVE_SNAPSHOT = 1;
@@ -160,8 +162,17 @@ public final class StoreChange {
     return id(change.duplicate().position(change.position() + 1));
   }
 
-  public static boolean isKnownKind(byte kind) {
-    return kind >= WRITE && kind <= PURGE;
+  /** Rejects a change of a later release, but not a malformed one. Does not consume the buffer. */
+  public static void checkIsKnown(ByteBuffer change) throws LaterFormatException {
+    int at = change.position();
+    byte kind = change.hasRemaining() ? change.get(at) : WRITE;
+    if (kind < WRITE || kind > PURGE) {
+      throw new LaterFormatException(SUBJECT + " has the unknown kind " + kind);
+    } else if (kind <= SAVE_SNAPSHOT && change.remaining() > Short.BYTES) {
+      int content = at + 1 + Short.BYTES + Short.toUnsignedInt(change.getShort(at + 1));
+      LogRecord.Header.checkVersion(
+          SUBJECT, change, kind == WRITE ? content : content + Long.BYTES);
+    }
   }
 
   public static boolean isPurge(ByteBuffer change) {

@@ -64,6 +64,9 @@ class ProposalTest {
       assertThatThrownBy(() -> Proposal.checkIsKnown(entry)).hasMessageContaining("kind " + kind);
     }
     assertThat(maps).isEmpty();
+    ByteBuffer write = StoreChanges.write("id", 1, new byte[1]);
+    write.put(1 + 2 + "id".length() + 4, (byte) 2); // the version of its record
+    assertThatThrownBy(() -> applied(entry(List.of(write)))).hasMessageContaining("has format 2");
   }
 
   private static ByteBuffer entry(List<ByteBuffer> changes) {

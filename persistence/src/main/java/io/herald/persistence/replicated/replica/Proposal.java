@@ -160,9 +160,8 @@ public final class Proposal {
   private static List<ByteBuffer> knownChanges(ByteBuffer entry) throws LaterFormatException {
     List<ByteBuffer> changes = changes(entry);
     for (ByteBuffer change : changes) {
-      byte kind = kind(change);
-      if (kind != MAP && kind != NO_OP && !StoreChange.isKnownKind(kind)) {
-        throw new LaterFormatException("a Raft log has a change of the unknown kind " + kind);
+      if (kind(change) != MAP && kind(change) != NO_OP) {
+        StoreChange.checkIsKnown(change);
       }
     }
     return changes;
