@@ -18,6 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the {@link Simulator}, which needs its own JVM. */
 @HeraldOnly("is not written in Java")
+@Tag("simulation")
 class SimulationTest {
   private static final String REGRESSIONS = "1:1=src/test/resources/model-regressions.txt";
   private static final String LATE_REQUESTS = "3:1=src/test/resources/model-late-requests.txt";

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /** Runs the {@link ReplicationSimulator}, which needs its own JVM. */
 @HeraldOnly("is not written in Java")
+@Tag("simulation")
 class ReplicationSimulationTest {
   /** What the fixed seeds must reach. */
   private static final List<String> SITUATIONS =

@@ -47,7 +47,8 @@ public final class Simulation {
   private static final long EVENTS_MAX = 30_000_000;
 
   /** How long one task may take in real time. */
-  private static final Duration STUCK_AFTER = Duration.ofSeconds(Long.getLong("stuck", 120));
+  private static final Duration STUCK_AFTER =
+      Duration.ofSeconds(Long.getLong("model.stuck-seconds", 120));
 
   private final long seed;
   private final SplittableRandom random;
