@@ -6,6 +6,9 @@ import io.herald.testkit.JavaCommand;
 import java.io.File;
 import java.io.IOException;
 import java.net.URISyntaxException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.FileSystem;
+import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -30,6 +33,9 @@ public final class ClassArchive {
   /** Libraries that change a program's behavior merely by being on the class path. */
   private static final Pattern FOREIGN =
       Pattern.compile("spring-|opentelemetry-(?!proto)|micrometer-");
+
+  /** Bouncy Castle, which every node of a cluster loads. */
+  private static final Pattern SIGNED = Pattern.compile("bc(prov|pkix|util)-");
 
   private static List<String> options; // null until first requested
   private static volatile List<String> optionsOnCassandra; // null until there is a Cassandra
@@ -78,7 +84,7 @@ public final class ClassArchive {
   }
 
   /** The test class path without the tests and test-only libraries. */
-  private static List<Path> jars() throws IOException, URISyntaxException {
+  private static synchronized List<Path> jars() throws IOException, URISyntaxException {
     Path tests =
         Path.of(ClassArchive.class.getProtectionDomain().getCodeSource().getLocation().toURI());
     List<Path> jars = new ArrayList<>();
@@ -88,10 +94,34 @@ public final class ClassArchive {
           && !path.equals(tests)
           && !FOREIGN.matcher(path.getFileName().toString()).lookingAt()
           && Files.exists(path)) {
-        jars.add(Files.isDirectory(path) ? packed(path) : path);
+        jars.add(Files.isDirectory(path) ? packed(path) : unsigned(path));
       }
     }
     return jars;
+  }
+
+  /**
+   * Removes a jar's signature, as a release does. The JVM would verify it at every start, and does
+   * not archive signed classes.
+   */
+  private static Path unsigned(Path jar) throws IOException {
+    if (!SIGNED.matcher(jar.getFileName().toString()).lookingAt()) {
+      return jar;
+    }
+    Path copy = WorkDirectory.target().resolve("unsigned-" + jar.getFileName());
+    if (!Files.exists(copy)) {
+      Path made = Files.copy(jar, WorkDirectory.create().resolve("unsigned.jar"));
+      try (FileSystem zip = FileSystems.newFileSystem(made);
+          DirectoryStream<Path> signatures =
+              Files.newDirectoryStream(zip.getPath("META-INF"), "*.{SF,RSA,DSA,EC}")) {
+        for (Path signature : signatures) {
+          Files.delete(signature);
+        }
+      }
+      Files.move(made, copy, StandardCopyOption.ATOMIC_MOVE);
+      WorkDirectory.delete(made.getParent());
+    }
+    return copy;
   }
 
   /**
