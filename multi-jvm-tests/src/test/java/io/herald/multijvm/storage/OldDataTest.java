@@ -147,7 +147,7 @@ class OldDataTest {
   }
 
   static List<Path> imported() throws IOException {
-    return list(StoredData.RESOURCES.resolve("data-1.0.0"), "imported");
+    return archives("imported");
   }
 
   @Test
