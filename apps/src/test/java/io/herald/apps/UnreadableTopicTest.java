@@ -85,21 +85,24 @@ class UnreadableTopicTest {
     }
   }
 
-  /** Gives the last event of a log an unknown manifest, with correct checksums. */
+  /** Gives the events in the first matching file an unknown manifest, with correct checksums. */
   private void makeUndecodable(String persistenceId) throws IOException {
     Path file;
     try (Stream<Path> files = Files.walk(data.resolve("journal"))) {
-      file = files.filter(each -> isLogOf(each, persistenceId)).findFirst().orElseThrow();
+      file = files.filter(each -> isLogOf(each, persistenceId)).sorted().findFirst().orElseThrow();
     }
     byte[] bytes = Files.readAllBytes(file);
     ByteBuffer fields = ByteBuffer.wrap(bytes);
-    int header = new String(bytes, ISO_8859_1).lastIndexOf("HREC");
-    int body = header + 52;
-    int before = crc(bytes, header, 48);
-    bytes[body] = 'X';
-    fields.putInt(header + 44, crc(bytes, body, bytes.length - body));
-    // A CRC is linear, so the file's salt cancels out.
-    fields.putInt(header + 48, fields.getInt(header + 48) ^ before ^ crc(bytes, header, 48));
+    String text = new String(bytes, ISO_8859_1);
+    for (int header = text.indexOf("HREC"), next; header >= 0; header = next) {
+      next = text.indexOf("HREC", header + 1);
+      int body = header + 52;
+      int before = crc(bytes, header, 48);
+      bytes[body] = 'X';
+      fields.putInt(header + 44, crc(bytes, body, (next < 0 ? bytes.length : next) - body));
+      // A CRC is linear, so the file's salt cancels out.
+      fields.putInt(header + 48, fields.getInt(header + 48) ^ before ^ crc(bytes, header, 48));
+    }
     Files.write(file, bytes);
   }
 
@@ -112,14 +115,22 @@ class UnreadableTopicTest {
   @Test
   void anUndecodableEventIsNamedWithItsTopicBeforeAnyClientUsesIt() throws Exception {
     List<String> kinds = List.of("topic", "manifest", "segment", "cursor");
-    NodeUnderTest node = new NodeUnderTest(data);
+    NodeUnderTest node = new NodeUnderTest(data, "--segment-bytes=1MiB");
     for (String kind : kinds) {
       node.publish("bad-" + kind, "one");
       try (NsqConnection consumer = node.consumer("bad-" + kind, "c", 1)) {
         consumer.fin(NodeUnderTest.next(consumer).id());
       }
     }
+    node.post("/topic/create?topic=unread");
+    node.post("/channel/create?topic=unread&channel=c");
+    node.post("/topic/config?topic=unread&compression=none");
+    for (int n = 0; n < 4; n++) {
+      node.publish("unread", "x".repeat(600_000));
+    }
+    node.publish("good", "one");
     node.stop();
+    makeUndecodable("segment|unread"); // a partition starts without reading its sealed segments
     for (String kind : kinds) {
       makeUndecodable(kind + "|bad-" + kind);
     }
@@ -130,6 +141,14 @@ class UnreadableTopicTest {
       assertThat(offline).contains("unreadable: " + kind + "|bad-" + kind);
       assertThat(status).contains("topic bad-" + kind + " cannot be read: ");
     }
+    Await.until(
+        "the backlog is found to be unreadable",
+        () -> node.herald(List.of(3), "status", "--interval=0").contains("c of topic unread"));
+    assertThat(node.herald(List.of(1), "channel", "peek", "unread", "c"))
+        .contains("cannot read from the store: ");
+    assertThat(node.herald(List.of(3), "topic", "list")).contains("good", "bad-cursor cannot be");
+    assertThat(node.get("/stats?format=json&topic=good").has("unreadable")).isFalse();
+    assertThat(node.text("/metrics")).contains("\nherald_topics_incomplete 1");
     node.stop();
   }
 
