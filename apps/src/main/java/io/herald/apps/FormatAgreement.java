@@ -26,9 +26,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Turns on the newest data format that every member reads, by the rules of {@link FormatState}. The
- * store records the allowed format, and {@code DIR/format-in-use.json} lets a node go on writing it
- * after a restart while other members are down. One thread calls {@link #received}; the other
- * methods are thread-safe.
+ * store records the allowed format, and {@code DIR/format-in-use.json} lets a node continue to
+ * write it after a restart while other members are down. One thread calls {@link #received}; the
+ * other methods are thread-safe.
  */
 final class FormatAgreement {
   private static final Logger LOG = LoggerFactory.getLogger(FormatAgreement.class);

@@ -17,9 +17,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The version of a file that has no version field of its own. A text or binary file starts with the
- * line {@code herald-format N}, and a JSON file has the property {@code formatVersion}. Without
- * them, the version is 1. Writers of version 1 omit the line, because release 1.0 does not know it.
+ * The version of a file without a version field. A text or binary file starts with the line {@code
+ * herald-format N}, and a JSON file has the property {@code formatVersion}. Without them, the
+ * version is 1. Writers of version 1 omit the line, because release 1.0 does not know it.
  */
 public final class FileFormat {
   /** How much of the start of a file {@link #content} needs to find its version. */

@@ -355,7 +355,7 @@ public final class ObjectArchive implements SegmentArchive {
       throw new ArchiveException(Kind.CORRUPT, e.getMessage(), e);
     } catch (LaterFormatException e) {
       shared.indexes().forget(key);
-      throw e; // counts as unavailable, so the object is neither replaced nor given up
+      throw e; // counts as unavailable, so the object is neither replaced nor declared lost
     } catch (IOException e) {
       if (reader.first().isClosed()) {
         return Optional.empty(); // the stream was canceled; the store has not failed
