@@ -21,8 +21,12 @@ public final class BearerToken {
 
   public static String random() {
     byte[] bits = new byte[RANDOM_BYTES];
-    new SecureRandom().nextBytes(bits);
-    return Tokens.PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
+    String token;
+    do { // three in 10,000 could pass for a name
+      new SecureRandom().nextBytes(bits);
+      token = Tokens.PREFIX + Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
+    } while (!Tokens.isRandomIn(token));
+    return token;
   }
 
   /** Whether a secret looks like a token from {@link #random}, even a quoted and truncated one. */

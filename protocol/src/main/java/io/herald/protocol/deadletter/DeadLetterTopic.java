@@ -37,7 +37,7 @@ public final class DeadLetterTopic {
     String hash = "-" + hash(source);
     int kept = NAME_MAX - hash.length() - SUFFIX.length();
     String name = source.substring(0, kept) + hash + SUFFIX;
-    // The hash can complete the form of a token, which no name may contain.
+    // The hash can complete the form of a token, which would be masked or rejected.
     return new TopicName(Tokens.isIn(name) ? name.replace('_', '-') : name);
   }
 

@@ -4,8 +4,7 @@ import io.herald.common.text.Tokens;
 
 /**
  * The rule for topic and channel names: 1 to 64 characters of {@code [.a-zA-Z0-9_-]}, optionally
- * ending in {@code #ephemeral}, which counts toward the limit (NSQ protocol, names). A name cannot
- * contain a token, which statistics and lookups would reveal.
+ * ending in {@code #ephemeral}, which counts toward the limit (NSQ protocol, names).
  */
 final class NameRule {
   static final int LENGTH_MAX = 64;
@@ -13,7 +12,13 @@ final class NameRule {
 
   private NameRule() {}
 
+  /** Whether a client may use a name. Statistics and lookups would reveal a token in it. */
   static boolean isValid(String name) {
+    return isWellFormed(name) && !Tokens.isRandomIn(name);
+  }
+
+  /** Whether a name can be in stored data, which may be older than the rule about tokens. */
+  static boolean isWellFormed(String name) {
     int length = name.length();
     if (length == 0 || length > LENGTH_MAX) {
       return false;
@@ -24,7 +29,7 @@ final class NameRule {
         return false;
       }
     }
-    return end > 0 && !Tokens.isIn(name);
+    return end > 0;
   }
 
   private static boolean isOfName(char c) {

@@ -6,9 +6,12 @@ package io.herald.protocol.name;
  * @param value the name, 1 to 64 characters long
  */
 public record TopicName(String value) implements Comparable<TopicName> {
-  /** Throws an IllegalArgumentException if the name is invalid. */
+  /**
+   * Throws an IllegalArgumentException if the name is malformed. Check a client's with {@link
+   * #isValid}.
+   */
   public TopicName {
-    if (!NameRule.isValid(value)) {
+    if (!NameRule.isWellFormed(value)) {
       throw new IllegalArgumentException("invalid topic name: " + value);
     }
   }

@@ -57,4 +57,22 @@ class NameTest {
     assertThat(new TopicName("ephemeral").isEphemeral()).isFalse();
     assertThat(new ChannelName("ephemeral").isEphemeral()).isFalse();
   }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "herald_OrderEventsForCustomerNotificationsServiceV2_eu",
+        "herald_Orders_2026_12_31_EU_west_1_production_backfill",
+        "herald_ORDER_EVENTS_FOR_CUSTOMER_NOTIFICATIONS_SERVICE_v2"
+      })
+  void aLongNameOfWordsIsNotTakenForAToken(String name) {
+    assertThat(TopicName.isValid(name) && ChannelName.isValid(name)).isTrue();
+  }
+
+  @Test
+  void aClientCannotUseATokenAsANameButStoredDataWithOneIsRead() {
+    String token = "herald_q7ZxK0fT3bWm9LpA-uR2cVn8YdHs4JgE1oNi6BtXa_w";
+    assertThat(TopicName.isValid(token) || ChannelName.isValid("x" + token)).isFalse();
+    assertThat(new TopicName(token).value()).isEqualTo(new ChannelName(token).value());
+  }
 }
