@@ -51,7 +51,7 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
     List<String> fields = fields(line);
     if (fields.size() == FIRST_TOPIC) {
       throw new IllegalArgumentException(
-          "has no topics. Add * at the end of the line for all topics, or add topic patterns");
+          "has no topics. Add * after its roles for all topics, or add topic patterns");
     } else if (fields.size() < FIRST_TOPIC) {
       throw new IllegalArgumentException(
           "needs a name, a credential, roles, and topic patterns or * for all topics");

@@ -108,7 +108,7 @@ class CallerListTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "a HASH read|has no topics. Add * at the end of the line",
+        "a HASH read|has no topics. Add * after its roles",
         "a HASH read # *|has no topics",
         "a HASH read * x|cannot be combined",
         "a b/c HASH read *|second field must start with sha256:, cn: or dn:",

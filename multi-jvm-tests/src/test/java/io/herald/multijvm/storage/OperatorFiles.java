@@ -96,7 +96,7 @@ final class OperatorFiles {
   /** Before 1.0.0, a caller without topic patterns had access to all topics. */
   void upgradeCallers(LaunchOptions options) throws IOException {
     FailedStart.expect(options, "--auth-file " + callers + " line 1")
-        .contains("Add * at the end of the line");
+        .contains("Add * after its roles");
     Files.writeString(callers, Files.readString(callers).replaceAll("(?m)^ops .*", "$0 *"));
   }
 
