@@ -152,7 +152,7 @@ class FrozenFormatsTest {
   private final Map<Class<?>, String> manifests = new HashMap<>();
 
   @Test
-  void everyChangeIsCompatibleAndHasANewFormat() throws Exception {
+  void everyChangeIsCompatibleAndHasItsFormat() throws Exception {
     describeAll();
     Map<String, String> frozen = new TreeMap<>();
     List<String> problems = new ArrayList<>();
@@ -216,7 +216,7 @@ class FrozenFormatsTest {
     "EXACT, a:int, a:int b:int, false, true",
     "EXACT, ON OFF, OFF ON, false, false"
   })
-  void onlyAdditionsAreCompatibleAndMostNeedANewFormat(
+  void onlyAdditionsAreCompatibleAndMostNeedAnotherFormat(
       Rule rule, String before, String now, boolean inSameFormat, boolean inNewFormat) {
     assertThat(rule.allows(before, now, false)).isEqualTo(inSameFormat);
     assertThat(rule.allows(before, now, true)).isEqualTo(inNewFormat);

@@ -447,7 +447,7 @@ class FollowerTest {
   }
 
   @Test
-  void aDestinationAndAStandbyContinueInANewFormat() throws Exception {
+  void aDestinationAndAStandbyContinueInTheNextFormat() throws Exception {
     Partition partition = store.partition("t");
     partition.publish(noise(new Random(1), 300_000));
     Follower follower = follower(LONG);

@@ -69,6 +69,7 @@ class LaterFormatTest {
                 "cluster-members",
                 "history/id",
                 "history/00000000000000ab/hour-10",
+                "nsqd-import",
                 "raft/group/current/vote",
                 "raft/group/sm/applied",
                 "raft/group/sm/progress",
