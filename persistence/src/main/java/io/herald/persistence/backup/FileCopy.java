@@ -2,10 +2,12 @@ package io.herald.persistence.backup;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.DELETE_ON_CLOSE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.FileSupport;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.journal.CopiedLog;
@@ -21,12 +23,13 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedInputStream;
@@ -70,8 +73,11 @@ final class FileCopy {
 
   /** Reads what follows the version, by way of a temporary file. */
   Point read(InputStream rest) throws IOException {
-    Path temporary = Files.createTempFile(FileSupport.temporaryDirectory(), "herald-backup-", "");
-    try (FileChannel copy = FileChannel.open(temporary, READ, WRITE, DELETE_ON_CLOSE)) {
+    Path temporary = FileSupport.temporaryDirectory().resolve(RandomName.of("herald-backup-"));
+    var options = Set.of(CREATE_NEW, READ, WRITE, DELETE_ON_CLOSE);
+    var ownerOnly =
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+    try (FileChannel copy = FileChannel.open(temporary, options, ownerOnly)) {
       store(copy, Frames.header(VERSION), temporary);
       for (int count = rest.read(buffer); count >= 0; count = rest.read(buffer)) {
         store(copy, ByteBuffer.wrap(buffer, 0, count), temporary);
