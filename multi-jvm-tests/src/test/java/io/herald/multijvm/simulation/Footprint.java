@@ -57,6 +57,7 @@ public final class Footprint {
               "CleanMark.*",
               "DiskKeeper.candidates",
               // Limited by a constant.
+              "QueryTime.debts", // repaid only when the next query arrives
               "file commit/.*|CommitFile.dirtyFiles",
               "file history/.*|MetricsHistory.writers.*|Sum.entries",
               "Discards.bursts.*|Discards.totals|Rejections.counters",
