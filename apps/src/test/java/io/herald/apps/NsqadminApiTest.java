@@ -259,9 +259,15 @@ class NsqadminApiTest {
   void crossSiteRequestsChangeNothing(String line) throws Exception {
     Endpoint port =
         line.startsWith("4171") ? node.running().console().orElseThrow() : node.running().http();
-    assertThat(ask(port, line.substring(5), FROM_OTHER_SITE))
+    assertThat(ask(port, line.substring(5), FROM_OTHER_SITE + "\r\nSec-Fetch-Mode: no-cors"))
         .startsWith("HTTP/1.1 403 ")
         .contains("FOREIGN_ORIGIN");
+  }
+
+  @Test
+  void scriptsMayUseAnyHostName() throws Exception {
+    Endpoint port = node.running().console().orElseThrow();
+    assertThat(ask(port, "GET /nsq/api/topics", "Host: lb.example")).startsWith("HTTP/1.1 200 ");
   }
 
   @Test

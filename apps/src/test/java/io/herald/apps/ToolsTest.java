@@ -24,6 +24,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.net.http.WebSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -318,11 +320,28 @@ final class ToolsTest {
     assertThat(ids).hasSize(2 * count);
   }
 
+  /** A WebSocket names its page; an image over plain HTTP need not. */
+  private static void assertPagesCannotSubscribe(URI url) throws Exception {
+    for (String[] header :
+        new String[][] {{"Origin", "http://page.example"}, {"Accept-Language", "en"}}) {
+      HttpRequest request = HttpRequest.newBuilder(url).headers(header).build();
+      assertThat(
+              HttpClient.newHttpClient().send(request, BodyHandlers.ofInputStream()).statusCode())
+          .isEqualTo(403);
+    }
+  }
+
   @Test
   void pubsubStreamsOverHttpAndWebSocket() throws Exception {
     channels("stream", "http", "socket");
     try (Fork pubsub =
-        Fork.main(directory, Main.class, "nsq_pubsub", broker(), "--http-address=127.0.0.1:0")) {
+        Fork.main(
+            directory,
+            Main.class,
+            "nsq_pubsub",
+            broker(),
+            "--http-address=127.0.0.1:0",
+            "--allowed-host=shop.example")) {
       String address =
           Await.until(
                   "it listens",
@@ -333,11 +352,14 @@ final class ToolsTest {
                           .findFirst(),
                   Optional::isPresent)
               .orElseThrow();
+      assertPagesCannotSubscribe(
+          URI.create("http://" + address + "/sub?topic=stream&channel=http"));
       List<String> frames = new ArrayList<>();
       CompletableFuture<Void> received = new CompletableFuture<>();
       WebSocket socket =
           HttpClient.newHttpClient()
               .newWebSocketBuilder()
+              .header("Origin", "https://shop.example")
               .buildAsync(
                   URI.create("ws://" + address + "/sub?topic=stream&channel=socket"),
                   new WebSocket.Listener() {

@@ -1,8 +1,6 @@
 package io.herald.config;
 
 import io.herald.common.net.HostName;
-import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -17,15 +15,6 @@ public final class Host {
   /** The host name, which need not resolve. */
   public static String name() {
     return HostName.get();
-  }
-
-  /** The fully qualified host name, if it can be resolved. This can take seconds. */
-  public static String nameWithDomain() {
-    try {
-      return InetAddress.getByName(name()).getCanonicalHostName();
-    } catch (UnknownHostException nameless) {
-      return name();
-    }
   }
 
   /** nsqd's default node ID: CRC-32 of the MD5 of the host name, modulo 1024. */

@@ -34,9 +34,9 @@ public record HttpSettings(
               hosts -> hosts.stream().allMatch(host -> host.matches(HOST)),
               "a host name or an IP address, without a port")
           .describedAs(
-              "Additional host name that browsers can use to reach this node, such as the"
-                  + " name of a proxy in front of the console; may be repeated. The node's own"
-                  + " names and addresses are always allowed.");
+              "Additional host name that browsers can use to reach this node, such as that of a"
+                  + " proxy in front of the console, or a site whose pages may use the node; may"
+                  + " be repeated. The node's own names and addresses are always allowed.");
 
   static final Setting<Integer> HTTP_MAX_CONNECTIONS =
       Setting.of("http-max-connections", COUNT, 1024)

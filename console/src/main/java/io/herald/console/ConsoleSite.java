@@ -218,7 +218,7 @@ public final class ConsoleSite implements HttpSite {
     }
     CompletionStage<HttpResponse> answer;
     try {
-      check(gate.foreignPage(request));
+      check(gate.foreignPage(request, request.getUri().getPathString().equals(LeaderStats.PATH)));
       // A query must not keep memory for a body while it waits for response memory.
       long bytesMax = request.method().value().equals("GET") ? TOKEN_BYTES_MAX : BODY_BYTES_MAX;
       answer =
@@ -325,7 +325,7 @@ public final class ConsoleSite implements HttpSite {
       return shortBody(request) // no body is expected, but clients may send one
           .thenComposeAsync(body -> answer(request, first, rest), runtime.executor());
     }
-    check(gate.foreignPage(request));
+    check(gate.foreignPage(request, false));
     switch (first) {
       case "login":
         return shortBody(request)
@@ -410,8 +410,11 @@ public final class ConsoleSite implements HttpSite {
    * link to the console's pages, but may not make a browser request their data.
    */
   private ConsoleUser user(HttpRequest request) {
-    check(gate.foreignPage(request));
-    check(gate.foreignHost(request));
+    boolean isForScripts = isNsqadmins(request);
+    check(gate.foreignPage(request, isForScripts));
+    if (!isForScripts) {
+      check(gate.foreignHost(request));
+    }
     return ConsoleUser.of(request, gate, sessions);
   }
 

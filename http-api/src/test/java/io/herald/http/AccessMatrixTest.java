@@ -117,25 +117,21 @@ class AccessMatrixTest {
   }
 
   /**
-   * The cross-site request goes to a node without authentication. Only publishes and cheap routes
-   * that change nothing may succeed.
+   * The cross-site request goes to a node without authentication. Only links to cheap routes that
+   * change nothing may succeed.
    */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = MATRIX, delimiter = '|')
-  void aCrossSiteRequestCanOnlyReadAndPublish(ArgumentsAccessor row) {
+  void anotherSiteCanOnlyLinkToCheapQueries(ArgumentsAccessor row) {
     String method = row.getString(1);
     String target = row.getString(2).replace("TOPIC", "own");
     String expected = row.getString(PAGE_COLUMN);
     HttpProbe probe = row.getString(0).equals("nsqd") ? openNsqd.probe() : openNsqlookupd.probe();
-    for (String sign : List.of("Origin: http://evil.example", "Sec-Fetch-Site: cross-site")) {
-      Reply reply = probe.send(method, target, new byte[0], sign);
-      assertThat(reply.text().contains("\"code\":\"FOREIGN_ORIGIN\""))
-          .as(sign)
-          .isEqualTo(expected.equals("403"));
-    }
-    assertThat(
-            method.equals("GET") || target.matches("/(m?pub|v1/logs).*") || expected.equals("403"))
-        .isTrue();
+    Reply link = probe.send(method, target, new byte[0], "Sec-Fetch-Site: cross-site");
+    assertThat(link.code() == 403).isEqualTo(expected.equals("403"));
+    assertThat(probe.send(method, target, new byte[0], "Origin: http://evil.example").text())
+        .contains("\"code\":\"FOREIGN_ORIGIN\"");
+    assertThat(method.equals("GET") || expected.equals("403")).isTrue();
   }
 
   @Test

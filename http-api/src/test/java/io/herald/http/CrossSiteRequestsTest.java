@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.http.HttpProbe.Reply;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,10 +29,25 @@ class CrossSiteRequestsTest {
     assertThat(reply.text().contains("--allowed-host")).isEqualTo(status == 403);
   }
 
-  /** Proxies in front of nsqd let browsers publish. */
-  @Test
-  void pagesMayPublishAsWithNsqd() {
-    assertThat(ask("POST /pub?topic=t", "localhost", "http://shop.example").code()).isEqualTo(200);
+  @ParameterizedTest
+  @CsvSource({
+    "localhost, http://shop.example, 403",
+    "evil.example, http://evil.example, 403",
+    "any.name.of.a.load.balancer, '', 200",
+    "localhost, https://tools.example, 200"
+  })
+  void onlyAllowedSitesMayPublish(String host, String origin, int status) {
+    assertThat(ask("POST /pub?topic=t", host, origin).code()).isEqualTo(status);
+    assertThat(ask("POST /mpub?topic=t", host, origin).code()).isEqualTo(status);
+  }
+
+  /** A page can empty this header, but cannot remove it. */
+  @ParameterizedTest
+  @CsvSource({"Accept-Language: en, 403", "Accept-Language:, 403", "Accept: */*, 200"})
+  void aBrowserCannotReadUnderAnotherSitesName(String header, int status) {
+    String request = "GET /stats HTTP/1.1\r\nHost: evil.example\r\n" + header + "\r\n\r\n";
+    assertThat(HttpProbe.parse(node.probe().raw(request.getBytes(UTF_8), false)).code())
+        .isEqualTo(status);
   }
 
   private static Reply ask(String line, String host, String origin) {

@@ -1,5 +1,9 @@
 package io.herald.tools;
 
+import com.sun.net.httpserver.Authenticator;
+import com.sun.net.httpserver.HttpExchange;
+import com.sun.net.httpserver.HttpPrincipal;
+import io.herald.common.http.BrowserCheck;
 import io.herald.tools.pipe.HostPort;
 import io.prometheus.metrics.core.metrics.CounterWithCallback;
 import io.prometheus.metrics.core.metrics.GaugeWithCallback;
@@ -7,8 +11,11 @@ import io.prometheus.metrics.exporter.httpserver.HTTPServer;
 import io.prometheus.metrics.model.registry.Collector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import java.io.IOException;
+import java.net.HttpURLConnection;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.ForkJoinPool;
 import java.util.function.DoubleSupplier;
 
 /** Serves the metrics of a long-running command to Prometheus at its {@code --metrics-address}. */
@@ -21,6 +28,7 @@ public final class MetricsServer implements AutoCloseable {
   /** Serves {@code /metrics} at {@code address}, on all interfaces if it has no host. */
   public MetricsServer(HostPort address) throws IOException {
     HTTPServer.Builder builder = HTTPServer.builder().registry(REGISTRY).port(address.port());
+    builder.authenticator(new AgainstPages(address));
     if (!address.host().isEmpty()) {
       builder.hostname(address.host());
     }
@@ -59,5 +67,23 @@ public final class MetricsServer implements AutoCloseable {
   public void close() {
     server.close();
     registered.forEach(REGISTRY::unregister);
+  }
+
+  /** Admits every request except those of other sites' pages. */
+  private static final class AgainstPages extends Authenticator {
+    private final BrowserCheck browsers;
+
+    AgainstPages(HostPort address) {
+      browsers = new BrowserCheck(List.of(), List.of(address.host()), ForkJoinPool.commonPool());
+    }
+
+    @Override
+    public Result authenticate(HttpExchange request) {
+      BrowserCheck.Headers headers =
+          name -> Optional.ofNullable(request.getRequestHeaders().getFirst(name));
+      return browsers.check(request.getRequestMethod(), headers, true).isPresent()
+          ? new Failure(HttpURLConnection.HTTP_FORBIDDEN)
+          : new Success(new HttpPrincipal("anonymous", "herald"));
+    }
   }
 }

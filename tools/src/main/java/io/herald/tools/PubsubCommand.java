@@ -7,6 +7,7 @@ import akka.http.javadsl.ServerBinding;
 import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
+import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.Query;
@@ -24,6 +25,7 @@ import akka.util.ByteString;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.akka.NsqStreams;
+import io.herald.common.http.BrowserCheck;
 import io.herald.common.net.KeepAlive;
 import io.herald.common.text.GoDuration;
 import io.herald.tools.pipe.HostPort;
@@ -93,6 +95,14 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
       description = BrokerOptions.SETTING_HELP)
   private final List<String> options = new ArrayList<>();
 
+  @Option(
+      names = "--allowed-host",
+      paramLabel = "NAME",
+      description =
+          "Site whose pages may subscribe, or additional host name that browsers can use to reach"
+              + " this server; may be repeated.")
+  private final List<String> allowedHosts = new ArrayList<>();
+
   private final LongAdder sent = new LongAdder();
   private final Set<Subscriber> subscribers = ConcurrentHashMap.newKeySet();
   private ClientSettings settings;
@@ -121,13 +131,14 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
     String host = address.host().isEmpty() ? "0.0.0.0" : address.host();
     StopSignals signals = StopSignals.install();
     ActorSystem system = PipeRun.newSystem();
+    BrowserCheck browsers = new BrowserCheck(allowedHosts, List.of(host), system.dispatcher());
     try {
       ServerBinding server =
           Http.get(system)
               .newServerAt(host, address.port())
               .withSettings(
                   ServerSettings.create(system).withSocketOptions(List.of(new KeepAliveOption())))
-              .bindSync(this::answer)
+              .bindSync(request -> answer(request, browsers))
               .toCompletableFuture()
               .join();
       log("listening on " + host + ":" + server.localAddress().getPort());
@@ -142,8 +153,18 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
     }
   }
 
-  private HttpResponse answer(HttpRequest request) {
-    return switch (request.getUri().path()) {
+  private HttpResponse answer(HttpRequest request, BrowserCheck browsers) {
+    String path = request.getUri().path();
+    Optional<BrowserCheck.Rejection> foreign =
+        browsers.check(
+            request.method().value(),
+            name -> request.getHeader(name).map(HttpHeader::value),
+            !path.equals("/sub")); // it finishes messages, even if the page cannot read them
+    if (foreign.isPresent()) {
+      return rejected(
+          StatusCodes.FORBIDDEN.intValue(), foreign.get().code() + ": " + foreign.get().message());
+    }
+    return switch (path) {
       case "/sub" -> subscribe(request);
       case "/stats" -> HttpResponse.create().withEntity(stats());
       case "/ping" -> HttpResponse.create().withEntity("OK");

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -19,6 +21,15 @@ public final class HostName {
   /** The name as {@code hostname} prints it; {@code localhost} if it cannot be determined. */
   public static String get() {
     return NAME;
+  }
+
+  /** The fully qualified name, if it can be resolved. This can take seconds. */
+  public static String withDomain() {
+    try {
+      return InetAddress.getByName(NAME).getCanonicalHostName();
+    } catch (UnknownHostException nameless) {
+      return NAME;
+    }
   }
 
   private static String find() {

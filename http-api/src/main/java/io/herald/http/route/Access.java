@@ -39,7 +39,7 @@ public enum Access {
   SEARCH_TOPIC(Role.READ, true, false),
   /** Like {@link #SEARCH_TOPIC}, but for the whole node. */
   SEARCH_NODE(Role.READ, false, true),
-  /** Publishing to the query's topic. Cross-site requests are allowed, as in nsqd (decision 30). */
+  /** Publishing to the query's topic. */
   PUBLISH(Role.PUBLISH, true, false),
   /** Consuming from a channel of the query's topic. */
   CONSUME(Role.CONSUME, true, false),
@@ -79,12 +79,12 @@ public enum Access {
         && (role == null ? caller.mayUse(topic) : caller.may(role, topic, channel));
   }
 
-  /** Whether cross-site browser requests may use the route. */
+  /** Whether other sites may link to the route. */
   boolean allowsCrossSite() {
     return switch (this) {
-      case SEARCH_TOPIC, SEARCH_NODE, CONSUME -> false;
+      case SEARCH_TOPIC, SEARCH_NODE, PUBLISH, CONSUME -> false;
       case ADMIN_TOPIC, IMPORT, BACKUP, ADMIN_ANY, ADMIN_NODE -> false;
-      case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS, PUBLISH -> true;
+      case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS -> true;
       case MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> true;
       case READ_TOPIC, READ_NODE -> true;
     };

@@ -232,15 +232,20 @@ public final class HttpGate {
   }
 
   /**
-   * The error for a cross-site browser request. Empty if the request comes from one of this node's
-   * pages, or from a non-browser client, which sends no Origin.
+   * The error for a request from another site's page. Empty if the request comes from one of this
+   * node's pages, or not from a browser.
+   *
+   * @param isLinkable whether a GET is cheap and has no effect, so that any site may link to it
    */
-  public Optional<HttpError> foreignPage(HttpRequest request) {
-    return names
-        .foreignPage(request)
-        .or(
-            () ->
-                request.getHeader("origin").isPresent() ? foreignHost(request) : Optional.empty());
+  public Optional<HttpError> foreignPage(HttpRequest request, boolean isLinkable) {
+    return names.foreignPage(request, isLinkable, isOpen());
+  }
+
+  /** A page cannot know a token, whereas browsers present certificates automatically. */
+  private Optional<HttpError> foreignPage(HttpRequest request, Access access) {
+    return wantsTokens() && !tokenOf(request).isEmpty()
+        ? Optional.empty()
+        : names.foreignPage(request, access.allowsCrossSite(), isOpen() || !isEncrypted(request));
   }
 
   /**
@@ -256,19 +261,16 @@ public final class HttpGate {
    * Checks a request. Returns the error response, or sets the exchange's caller and returns empty.
    */
   Optional<HttpResponse> rejection(Exchange exchange, Access access) {
+    Optional<HttpError> foreign = foreignPage(exchange.request(), access);
+    if (foreign.isPresent()) {
+      return reject("", exchange, Responses.problem(foreign.get()));
+    }
     if (access == Access.FIND_CHANNELS && isFromRegisteredNsqd(exchange.request())) {
       return Optional.empty();
     }
     Optional<HttpResponse> plain = rejectionWithoutTls(exchange, access);
     if (plain.isPresent()) {
       return plain;
-    }
-    if (!access.allowsCrossSite()
-        && !wantsTokens()) { // browsers present certificates automatically
-      Optional<HttpError> foreign = foreignPage(exchange.request());
-      if (foreign.isPresent()) {
-        return reject("", exchange, Responses.problem(foreign.get()));
-      }
     }
     if (isOpen()) {
       return Optional.empty();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.headers.RawHeader;
+import io.herald.common.net.HostName;
 import io.herald.config.Host;
 import io.herald.config.Settings;
 import java.net.InetAddress;
@@ -55,7 +56,7 @@ class AllowedHostsTest {
   @Test
   void acceptsTheMachinesNameAndAddresses() throws SocketException {
     assertThat(isForeign(Host.name() + ":4171")).isFalse();
-    assertThat(isForeign(Host.nameWithDomain())).isFalse();
+    assertThat(isForeign(HostName.withDomain())).isFalse();
     assertThat(
             NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)

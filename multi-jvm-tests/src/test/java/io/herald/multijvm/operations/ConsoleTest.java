@@ -846,7 +846,7 @@ class ConsoleTest {
   }
 
   @Test
-  void aCrossSitePageCanPublishButCannotReceiveOrFinish() throws Exception {
+  void aCrossSitePageCannotPublishReceiveOrFinish() throws Exception {
     String topic = BROKER.topic();
     BROKER.http().post("/topic/create?topic=" + topic);
     BROKER.http().post("/channel/create?channel=c&topic=" + topic);
@@ -882,6 +882,6 @@ class ConsoleTest {
     }
     JsonNode channel = BROKER.http().channelStats(topic, "c");
     assertThat(channel.path("in_flight_count").asInt()).isZero();
-    assertThat(channel.path("depth").asInt()).as("ours and theirs").isEqualTo(2);
+    assertThat(channel.path("depth").asInt()).as("only ours").isEqualTo(1);
   }
 }

@@ -18,6 +18,7 @@ import io.herald.tools.step.JsonBody;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
+import java.net.ProtocolException;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.SocketAddress;
@@ -256,7 +257,9 @@ public final class SyslogInput implements Input {
         selector.selectedKeys().clear();
         SocketAddress sender;
         while (items.size() < DATAGRAMS_AT_ONCE && (sender = channel.receive(datagram)) != null) {
-          buffer.add(datagram.array(), 0, datagram.position());
+          if (!BrowserTraffic.isDatagram(datagram.array(), datagram.position())) {
+            buffer.add(datagram.array(), 0, datagram.position());
+          }
           datagram.clear();
           byte[] line = buffer.take();
           warnOfLongLines(buffer, sender);
@@ -325,14 +328,14 @@ public final class SyslogInput implements Input {
     senders.remove(plain);
   }
 
-  private void read(Socket sender) {
+  private void read(Socket sender) throws ProtocolException {
     LineBuffer buffer = options.buffer();
     List<Item> items = new ArrayList<>();
     SyslogFrames frames =
         new SyslogFrames(buffer, line -> add(items, line, sender.getRemoteSocketAddress()));
     try (sender) {
       KeepAlive.enable(sender);
-      InputStream in = sender.getInputStream();
+      InputStream in = BrowserTraffic.screened(sender.getInputStream());
       byte[] bytes = new byte[READ_BYTES];
       int count;
       while (intake.awaitRoom() && (count = in.read(bytes)) >= 0) {
@@ -340,6 +343,8 @@ public final class SyslogInput implements Input {
         warnOfLongLines(buffer, sender.getRemoteSocketAddress());
         intake.drain(items);
       }
+    } catch (ProtocolException notSyslog) {
+      throw notSyslog;
     } catch (IOException e) {
       LOG.debug("lost the connection from {}: {}", sender.getRemoteSocketAddress(), e.toString());
     } catch (InterruptedException e) {

@@ -1,5 +1,6 @@
 package io.herald.tools.source;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -23,6 +24,7 @@ import java.net.DatagramSocket;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -101,6 +103,38 @@ class SyslogInputTest {
       assertThat(syslog.output().await(4))
           .extracting(Item::text)
           .contains("<14>last, without its end");
+    }
+  }
+
+  @Test
+  void whatAWebPageSendsIsNotAMessage() throws Exception {
+    String rest = " HTTP/1.1\r\nHost: localhost\r\n\r\n<14>forged\n";
+    String stun = "\0\1\0\0!\22\244B\n<14>forged\n";
+    try (Receiving syslog = Receiving.start("--udp=127.0.0.1:0", "--tcp=127.0.0.1:0", "--topic=t");
+        DatagramSocket udp = new DatagramSocket()) {
+      for (String sent :
+          List.of(
+              "POST /" + rest, "POST /" + "x".repeat(20_000) + rest, "\26\3\1\nforged\n", stun)) {
+        sendAndAwaitClose(syslog.address(1), sent);
+      }
+      sendAndAwaitClose(syslog.address(1), "GET / HTTP/1.1 200\n");
+      sendAndAwaitClose(syslog.address(1), "word");
+      for (String sent : List.of(stun, "<14>last")) {
+        udp.send(new DatagramPacket(sent.getBytes(ISO_8859_1), sent.length(), syslog.address(0)));
+      }
+      assertThat(syslog.output().await(3))
+          .extracting(Item::text)
+          .containsExactlyInAnyOrder("GET / HTTP/1.1 200", "word", "<14>last");
+    }
+  }
+
+  private static void sendAndAwaitClose(InetSocketAddress address, String text) throws IOException {
+    try (Socket tcp = new Socket(address.getAddress(), address.getPort())) {
+      tcp.getOutputStream().write(text.getBytes(ISO_8859_1));
+      tcp.shutdownOutput();
+      assertThat(tcp.getInputStream().read()).isEqualTo(-1);
+    } catch (SocketException reset) {
+      // The input has closed the connection without reading all of it.
     }
   }
 
