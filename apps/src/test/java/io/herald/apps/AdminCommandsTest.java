@@ -11,6 +11,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
+import io.herald.common.format.DataFormat;
 import io.herald.config.SettingsLoader;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -674,7 +675,8 @@ class AdminCommandsTest {
   void theServerMayComeFirstAndBeAListOfUrls() {
     String servers = FreePort.address() + ",http://" + node.http() + "/";
     assertThat(run("-s", servers, "cluster", "status")).as("%s", err).isZero();
-    assertThat(out.toString()).contains("Data format 5 is on. A rollback");
+    assertThat(out.toString())
+        .contains("Data format " + DataFormat.NEWEST.number() + " is on. A rollback");
     assertThat(run("topic", "--server=" + servers, "list", "--interval=0")).as("%s", err).isZero();
   }
 

@@ -11,12 +11,15 @@ public enum DataFormat {
   V4(4, "1.0"),
 
   /** Events and snapshots name the format in which they were written. */
-  V5(5, "1.1");
+  V5(5, "1.1"),
+
+  /** A channel can reserve a connection on another node, to retry a message alone. */
+  V6(6, "1.1");
 
   /** The format of a node or a record that names none. */
   public static final DataFormat OLDEST = V4;
 
-  public static final DataFormat NEWEST = V5;
+  public static final DataFormat NEWEST = V6;
 
   private final int number;
   private final String release;

@@ -109,8 +109,8 @@ final class DataDirectoryTest {
     String reason =
         "data directory %s has format %d, but this release reads ".formatted(path, found)
             + (found < 3
-                ? "formats 3 to 5: start with an empty --data-path, or with the release that wrote it"
-                : "up to 5. It comes from a later release of Herald: use that release or a newer one");
+                ? "formats 3 to 6: start with an empty --data-path, or with the release that wrote it"
+                : "up to 6. It comes from a later release of Herald: use that release or a newer one");
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
         .hasMessage(reason);
@@ -144,7 +144,7 @@ final class DataDirectoryTest {
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {1, 2, 6})
+  @ValueSource(ints = {1, 2, 99})
   void aDirectoryInAnotherFormatIsRejected(int format) throws Exception {
     Path path = written();
     Files.writeString(path.resolve("format"), format + "\n");
@@ -154,8 +154,9 @@ final class DataDirectoryTest {
 
   @Test
   void aLaterFormatIsNotMistakenForAnEmptyDirectory() throws Exception {
-    Files.writeString(root.resolve("format"), "6\n");
-    assertRejected(root.toRealPath(), 6);
+    int next = DataFormat.NEWEST.number() + 1;
+    Files.writeString(root.resolve("format"), next + "\n");
+    assertRejected(root.toRealPath(), next);
   }
 
   /** A damaged file may contain part of another file, so the log must not quote it. */
