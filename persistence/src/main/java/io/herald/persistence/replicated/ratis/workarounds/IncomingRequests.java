@@ -16,13 +16,14 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.RaftServer.Division;
+import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.IOUtils;
 import org.apache.ratis.util.TimeDuration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Hands the requests of other members to Ratis under two extra rules.
+ * Hands the requests of other members to Ratis under three extra rules.
  *
  * <ul>
  *   <li>Requests that depend on a group's log are serialized. Ratis validates and appends on
@@ -30,6 +31,7 @@ import org.slf4j.LoggerFactory;
  *   <li>A vote is granted, and an entry acknowledged, only once it is durable. Otherwise, if the
  *       leader resends an entry whose write failed, Ratis finds it in its cache and acknowledges
  *       it.
+ *   <li>A configuration in the log stays in effect if a request overlaps the log.
  * </ul>
  */
 public final class IncomingRequests {
@@ -52,11 +54,24 @@ public final class IncomingRequests {
 
   public AppendEntriesReplyProto append(Division own, AppendEntriesRequestProto request)
       throws IOException {
-    AppendEntriesReplyProto reply = runSerialized(own, () -> appendAsync(own, request));
+    AppendEntriesReplyProto reply = runSerialized(own, () -> appendKeepingMembers(own, request));
     if (reply.getMatchIndex() > own.getRaftLog().getFlushIndex()) {
       throw new IOException("the entries are not on this node's disk");
     }
     return reply;
+  }
+
+  private static CompletableFuture<AppendEntriesReplyProto> appendKeepingMembers(
+      Division own, AppendEntriesRequestProto request) throws IOException {
+    RaftLog log = own.getRaftLog();
+    long next = log.getNextIndex();
+    long first = request.getEntriesCount() == 0 ? next : request.getEntries(0).getIndex();
+    long uncommitted = Math.max(first, log.getLastCommittedIndex() + 1);
+    CompletableFuture<AppendEntriesReplyProto> appended = appendAsync(own, request);
+    if (first < next) {
+      RatisInternals.restoreMembers(own, uncommitted);
+    }
+    return appended;
   }
 
   /** Handles a request without entries immediately, even while an earlier one is running. */

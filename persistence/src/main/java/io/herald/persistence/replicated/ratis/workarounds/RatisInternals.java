@@ -113,6 +113,34 @@ public final class RatisInternals {
   }
 
   /**
+   * Adopts the configurations in the log from an index on. Call this after a request has overlapped
+   * the log. Ratis adopts that request's configurations first, and drops them again with the
+   * entries that it truncates. For a repeated request, it drops those of all later entries.
+   */
+  static void restoreMembers(Division own, long fromIndex) throws IOException {
+    synchronized (own) { // as Ratis does for each change of the members
+      RaftLog log = own.getRaftLog();
+      for (long index = fromIndex; index < log.getNextIndex(); index++) {
+        LogEntryProto entry = log.get(index);
+        if (entry != null && entry.hasConfigurationEntry()) {
+          adopt(own, entry);
+        }
+      }
+    }
+  }
+
+  private static void adopt(Division own, LogEntryProto configuration) {
+    try {
+      Object state = call(own, "getState");
+      Method adopt = state.getClass().getDeclaredMethod("setRaftConf", LogEntryProto.class);
+      adopt.setAccessible(true);
+      adopt.invoke(state, configuration);
+    } catch (ReflectiveOperationException otherRatis) {
+      throw new LinkageError("the internals of the Ratis server have changed", otherRatis);
+    }
+  }
+
+  /**
    * Transfers leadership while a new member is catching up, during which Ratis rejects transfers.
    * This sends the same request as a Ratis transfer (Ongaro's dissertation, section 3.10), and the
    * target accepts it once it has all entries. The caller must have stopped writing.

@@ -15,6 +15,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -65,6 +66,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Shows what Ratis does without Herald's workarounds. If a test fails after an upgrade, check
@@ -206,6 +209,51 @@ class StockRatisTest {
   void theInitialMembersAreNotStoredBeforeTheFirstElection() throws Exception {
     var unused = start(NEVER, "self", "a", "b");
     assertThat(RaftFiles.configuration(groupDirectory())).isEmpty();
+  }
+
+  /** A restarted server has no initial members to fall back on, so it is a learner afterward. */
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aConfigurationIsDroppedWithTheEntryThatItReplaces(boolean isStock) throws Exception {
+    Division own = start(NEVER);
+    append(own, isStock, entries("a", 1).addEntries(members(1, 0, "self", "a", "b")));
+    append(own, isStock, entries("b", 2).addEntries(members(2, 0, "self", "a", "b")));
+
+    assertThat(own.getRaftLog().getLastEntryTermIndex()).isEqualTo(TermIndex.valueOf(2, 0));
+    assertThat(own.getRaftConf().getCurrentPeers()).hasSize(isStock ? 0 : 3);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aRepeatedRequestDropsLaterConfigurations(boolean isStock) throws Exception {
+    Division own = start(NEVER);
+    var first = entries("a", 1).addEntries(members(1, 0, "a", "b"));
+    append(own, isStock, first.clone().addEntries(members(1, 1, "self", "a", "b")));
+    append(own, isStock, first);
+
+    assertThat(own.getRaftLog().getLastEntryTermIndex()).isEqualTo(TermIndex.valueOf(1, 1));
+    assertThat(own.getRaftConf().getCurrentPeers()).hasSize(isStock ? 2 : 3);
+  }
+
+  private void append(Division own, boolean isStock, AppendEntriesRequestProto.Builder entries)
+      throws IOException {
+    var request = entries.setLeaderCommit(-1).setInitializing(true).build();
+    Duration limit = Duration.ofMinutes(1);
+    var reply =
+        isStock
+            ? server.appendEntries(request)
+            : new IncomingRequests(limit, limit).append(own, request);
+    assertThat(reply.getResult()).isEqualTo(AppendResult.SUCCESS);
+  }
+
+  private static LogEntryProto members(long term, long index, String... ids) {
+    return LogEntryProto.newBuilder()
+        .setTerm(term)
+        .setIndex(index)
+        .setConfigurationEntry(
+            RaftConfigurationProto.newBuilder()
+                .addAllPeers(ProtoUtils.toRaftPeerProtos(peers(ids))))
+        .build();
   }
 
   /** On a full disk, Ratis leaves such a file. */
