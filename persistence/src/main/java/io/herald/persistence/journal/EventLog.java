@@ -139,7 +139,7 @@ final class EventLog {
     FileHandles.Lease opened =
         file.isCreated() ? context.handles().open(file.path()) : create(file);
     try (FileHandles.Lease lease = opened) {
-      WriteBuffer buffer = lease.file().writeAt(file.isCreated() ? file.end() : 0);
+      WriteBuffer buffer = writeAt(file, lease, file.isCreated() ? file.end() : 0);
       if (!file.isCreated()) {
         file.encodeHeader(buffer.room(LogFile.HEADER_BYTES));
       }
@@ -155,6 +155,11 @@ final class EventLog {
       undo(e);
       throw e;
     }
+  }
+
+  private static WriteBuffer writeAt(LogFile file, FileHandles.Lease lease, long position) {
+    file.noteWrite(lease, position);
+    return lease.file().writeAt(position);
   }
 
   /**
@@ -292,7 +297,7 @@ final class EventLog {
     synchronized (this) {
       if (unwrittenBytes > 0) {
         try (FileHandles.Lease lease = context.handles().open(active.path())) {
-          WriteBuffer buffer = lease.file().writeAt(active.end() - unwrittenBytes);
+          WriteBuffer buffer = writeAt(active, lease, active.end() - unwrittenBytes);
           for (LogRecord.Batch batch : unwritten) {
             batch.writeTo(buffer, active.salt());
           }
@@ -364,7 +369,7 @@ final class EventLog {
         if (active.mustBeRewritten()) {
           restore(active);
         }
-        lease.file().force();
+        fsync(active, lease, active.end(), active.truncations());
       } catch (IOException e) {
         noteFailedFsync(active);
         throw e;
@@ -499,7 +504,7 @@ final class EventLog {
           end = writtenTo(file);
           truncations = file.truncations();
         }
-        lease.file().force();
+        fsync(file, lease, end, truncations);
       } catch (IOException e) {
         noteFailedFsync(file);
         throw e;
@@ -513,6 +518,30 @@ final class EventLog {
         }
       }
       return end;
+    }
+  }
+
+  /**
+   * Fsyncs a file, and also fails if a write before {@code end} was lost while the file was closed.
+   * Like the operating system, it reports each loss once.
+   */
+  private void fsync(LogFile file, FileHandles.Lease lease, long end, int truncations)
+      throws IOException {
+    lease.file().force();
+    UnsyncedWrites writes;
+    synchronized (this) {
+      writes = file.unsynced();
+    }
+    boolean isLost =
+        writes != null && writes.areLost(file, lease, end, context.settings().readChunkBytes());
+    synchronized (this) {
+      if (file.truncations() != truncations) {
+        return; // the range has changed, so this fsync does not count
+      }
+      file.unsynced(writtenTo(file) > end ? new UnsyncedWrites(lease.opening(), end) : null);
+    }
+    if (isLost) {
+      throw new IOException("the disk has lost a write to " + file.path());
     }
   }
 

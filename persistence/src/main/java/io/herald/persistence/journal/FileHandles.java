@@ -17,6 +17,7 @@ final class FileHandles implements AutoCloseable {
   private final Storage storage;
   private final int openFilesMax;
   private final Map<Path, Handle> handles = new LinkedHashMap<>(64, 0.75f, true);
+  private long openings; // guarded by this
 
   FileHandles(Storage storage, int openFilesMax) {
     this.storage = storage;
@@ -38,7 +39,7 @@ final class FileHandles implements AutoCloseable {
     List<Handle> evicted = new ArrayList<>();
     Handle handle;
     synchronized (this) {
-      handle = handles.computeIfAbsent(path, Handle::new);
+      handle = handles.computeIfAbsent(path, any -> new Handle(path, ++openings));
       handle.users++;
       evict(evicted);
     }
@@ -137,12 +138,14 @@ final class FileHandles implements AutoCloseable {
   /** A path and its file, which is opened without holding the FileHandles lock. */
   private static final class Handle {
     private final Path path;
+    private final long opening;
     private int users; // guarded by the FileHandles lock
     private boolean forgotten; // guarded by the FileHandles lock
     private Storage.File file; // guarded by this
 
-    Handle(Path path) {
+    Handle(Path path, long opening) {
       this.path = path;
+      this.opening = opening;
     }
 
     synchronized Storage.File file(Storage storage, boolean create) throws IOException {
@@ -171,6 +174,11 @@ final class FileHandles implements AutoCloseable {
 
     Storage.File file() {
       return file;
+    }
+
+    /** Identifies this opening of the file. It changes if the file is evicted and opened again. */
+    long opening() {
+      return handle.opening;
     }
 
     @Override

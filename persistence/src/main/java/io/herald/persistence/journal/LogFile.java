@@ -46,6 +46,7 @@ final class LogFile {
   private long cachedTo;
   private long durableTo;
   private int truncations;
+  private UnsyncedWrites unsynced; // null if there are none
   private boolean created;
   private boolean sealed;
   private boolean needsMarker;
@@ -179,6 +180,24 @@ final class LogFile {
   /** Marks all data so far as possibly being only in the page cache. */
   void markCached() {
     cachedTo = end;
+  }
+
+  /** The writes since the last fsync, or null if there were none. */
+  UnsyncedWrites unsynced() {
+    return unsynced;
+  }
+
+  void unsynced(UnsyncedWrites writes) {
+    unsynced = writes;
+  }
+
+  /** Records that a write at this position is about to use the lease. */
+  void noteWrite(FileHandles.Lease lease, long position) {
+    if (unsynced == null) {
+      unsynced = new UnsyncedWrites(lease.opening(), position);
+    } else if (position < unsynced.from()) { // after a rollback
+      unsynced = new UnsyncedWrites(unsynced.opening(), position);
+    }
   }
 
   void markTruncated() {

@@ -7,10 +7,12 @@ import io.herald.config.Durability;
 import io.herald.testkit.Await;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -308,6 +310,57 @@ final class WriteFailureTest {
       cut.failForces(1, true);
       store.store().syncAll();
       assertIsWhole(store, 2);
+    }
+  }
+
+  /** Linux forgets a failed background write if it evicts the inode of the closed file. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aWriteLostWhileItsFileWasClosedIsRestored(boolean isLost) throws IOException {
+    try (RawStore store = open(Durability.POWER)) {
+      store.write("p", 1, new byte[100]).join();
+      store.write("p", 2, new byte[100]).join();
+      assertIsWhole(store, 2); // from the log file, which has it now
+      closeFile(store, id -> store.write(id, 1, new byte[1]), isLost);
+
+      store.store().syncAll();
+      assertThat(store.log("p").failedFsyncs()).isEqualTo(isLost ? 1 : 0);
+      store.store().syncAll();
+      assertIsWhole(store, 2);
+    }
+    try (RawStore store = open(Durability.POWER)) {
+      assertIsWhole(store, 2);
+    }
+  }
+
+  /** Otherwise, the Raft log would drop the entries that this replica lacks. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aReplicaNoticesAWriteLostWhileItsFileWasClosed(boolean isLost) throws IOException {
+    try (RawStore store = RawStore.copy(RawStore.settings(directory, Durability.PROCESS), disk)) {
+      store.apply("p", 1).join();
+      store.apply("p", 2).join();
+      closeFile(store, id -> store.apply(id, 1), isLost);
+
+      store.store().syncAll();
+      assertThat(store.store().damaged().containsKey("p")).isEqualTo(isLost);
+    }
+  }
+
+  /** Uses other logs until the file of "p" is closed, and optionally zeroes its last record. */
+  private void closeFile(
+      RawStore store, Function<String, CompletableFuture<?>> write, boolean losesWrite)
+      throws IOException {
+    Path file = store.log("p").view().files().get(0).path();
+    for (int other = 0;
+        other < RawStore.settings(directory, Durability.POWER).openFilesMax();
+        other++) {
+      write.apply("other" + other).join();
+    }
+    if (losesWrite) {
+      try (Storage.File target = disk.open(file)) {
+        target.writeFully(ByteBuffer.allocate(120), target.bytes() - 120);
+      }
     }
   }
 
