@@ -17,6 +17,7 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -30,6 +31,9 @@ import org.slf4j.LoggerFactory;
  * <p>A passivated topic is charged as if it were running, so restarting it never needs more budget.
  * A topic reserves heap on its own node before it grows. With a shared store, its partitions may
  * run on other nodes, but partitions are spread evenly, so the error is small.
+ *
+ * <p>A failover ignores the budget, so the survivors of a large failure can lead more topics than
+ * their heap holds. {@link #startRejection} keeps the excess from starting.
  */
 public final class TopicHeap {
   /** Measured heap size of a running topic with one partition; charged for every partition. */
@@ -37,6 +41,12 @@ public final class TopicHeap {
 
   /** Measured heap size of a channel that has delivered messages, per partition. */
   static final long CHANNEL_BYTES = 18 << 10;
+
+  /** Running topics may take this multiple of the budget: about half of the heap. */
+  private static final double RUNNING_BUDGETS = 1.75;
+
+  /** The same for running and passivated topics, which take far less than they are charged. */
+  private static final double LOADED_BUDGETS = 2 * RUNNING_BUDGETS;
 
   /** The interval between recounts of heap usage grows by its base value per this many topics. */
   private static final int TOPICS_PER_RECOUNT = 5_000;
@@ -54,12 +64,17 @@ public final class TopicHeap {
 
   private final BrokerStats stats;
   private final HeapBudget budget;
-  private final int weight;
+  private final boolean isShared;
   private final Map<TopicName, Long> counted = new HashMap<>(); // bytes charged to the budget
 
   /** The reserved heap by topic, then by channel; the empty key is for the topic's partitions. */
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
 
+  private final Map<TopicName, Long> started = new HashMap<>(); // bytes of each running topic
+  private long startedBytes;
+  private long loadedBytes; // of the partitions in the statistics, and of starts since the count
+
+  private final LogLimit excessLines = new LogLimit(Duration.ofMinutes(1));
   private final LogLimit fullLines = new LogLimit(Duration.ofMinutes(1));
   private Map<TopicName, Long> loading = new HashMap<>(); // bytes for topics still loading
   private OptionalLong countedAt = OptionalLong.empty();
@@ -76,7 +91,7 @@ public final class TopicHeap {
   public TopicHeap(BrokerStats stats, HeapBudget budget, boolean isShared) {
     this.stats = stats;
     this.budget = budget;
-    this.weight = isShared ? 2 : 1;
+    this.isShared = isShared;
   }
 
   /**
@@ -140,6 +155,62 @@ public final class TopicHeap {
     return rejection;
   }
 
+  /**
+   * Admits a stored topic that is about to run on this node, until {@link #stopped}. The embedded
+   * store admits all, because {@link #check} has.
+   *
+   * @return the error for clients if the topic must not start now
+   */
+  public synchronized Optional<String> startRejection(TopicName topic, TopicState state) {
+    long bytes = bytes(state);
+    long added = stats.topics().containsKey(topic) ? 0 : bytes;
+    if (!isShared || bytes == 0 || fitsOnceCounted(bytes, added)) {
+      loadedBytes += added;
+      resized(topic, state);
+      return Optional.empty();
+    }
+    String rejection =
+        "its node leads more topics than fit in its memory;"
+            + " start the missing nodes, add nodes, or raise HERALD_HEAP";
+    String ending = excessLines.suffix(NodeClock.monotonicNanos());
+    if (ending != null) {
+      LOG.warn("topic {} is unavailable, but loses nothing: {}{}", topic, rejection, ending);
+    }
+    return Optional.of(rejection);
+  }
+
+  private boolean fitsOnceCounted(long running, long loaded) {
+    if (startedBytes + running > RUNNING_BUDGETS * budget.bytesMax()) {
+      return false;
+    }
+    double loadedMax = LOADED_BUDGETS * budget.bytesMax();
+    if (loaded > 0 && loadedBytes + loaded > loadedMax) {
+      countIfOlder(COUNT_AGE_NANOS_MAX, NodeClock.monotonicNanos());
+      return loadedBytes + loaded <= loadedMax;
+    }
+    return true;
+  }
+
+  /** Records the size of a running topic. */
+  public synchronized void resized(TopicName topic, TopicState state) {
+    stopped(topic);
+    started.put(topic, bytes(state));
+    startedBytes += bytes(state);
+  }
+
+  /** Records that a topic no longer runs on this node. */
+  public synchronized void stopped(TopicName topic) {
+    startedBytes -= Objects.requireNonNullElse(started.remove(topic), 0L);
+  }
+
+  /** The heap of a topic in all its partitions. A deletion needs none, because it makes room. */
+  private static long bytes(TopicState topic) {
+    return topic.isLive()
+        ? topic.spec().indexes().length
+            * (PARTITION_BYTES + topic.channels().size() * CHANNEL_BYTES)
+        : 0;
+  }
+
   /** Reserves heap, or returns false if there is not enough. {@code now} is in monotonic nanos. */
   synchronized boolean take(
       TopicName topic, long partitions, Map<ChannelName, Long> channels, long now) {
@@ -198,6 +269,7 @@ public final class TopicHeap {
     topics.addAll(stats.topics().keySet());
     topics.addAll(loading.keySet());
     topics.forEach(this::count);
+    loadedBytes = stats.topics().values().stream().mapToLong(TopicHeap::bytes).sum();
   }
 
   private void count(TopicName topic) {
@@ -231,18 +303,20 @@ public final class TopicHeap {
   /** The heap that a topic's running and starting partitions and channels need on this node. */
   private long bytes(TopicName name, Map<Optional<ChannelName>, Grant> granted) {
     TopicStats topic = stats.topics().get(name);
-    long bytes = partitions(topic, Optional.empty()) * PARTITION_BYTES;
-    if (topic != null) {
-      for (ChannelStats channel : topic.channels().values()) {
-        bytes += channel.parts().size() * CHANNEL_BYTES;
-      }
-    }
-    bytes = Math.max(bytes, loading.getOrDefault(name, 0L));
+    long bytes = Math.max(topic == null ? 0 : bytes(topic), loading.getOrDefault(name, 0L));
     for (var grant : granted.entrySet()) {
       long pending = Math.max(0, grant.getValue().partitions() - partitions(topic, grant.getKey()));
       bytes += pending * (grant.getKey().isEmpty() ? PARTITION_BYTES : CHANNEL_BYTES);
     }
-    return weight * bytes;
+    return isShared ? 2 * bytes : bytes;
+  }
+
+  private static long bytes(TopicStats topic) {
+    long bytes = topic.parts().size() * PARTITION_BYTES;
+    for (ChannelStats channel : topic.channels().values()) {
+      bytes += channel.parts().size() * CHANNEL_BYTES;
+    }
+    return bytes;
   }
 
   private static int partitions(TopicStats topic, Optional<ChannelName> channel) {

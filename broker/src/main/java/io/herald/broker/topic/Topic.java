@@ -90,6 +90,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   private final Freeze.Writer writer;
   private Optional<Listing> firstListing = Optional.empty(); // reported by other servers
   private Optional<ActorRef<ChannelDiscovery.Command>> discovery = Optional.empty();
+  private boolean hasNoRoom;
 
   private Topic(
       ActorContext<Command> context,
@@ -140,6 +141,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   public Behavior<Command> onSignal(Signal signal) {
     if (signal == PostStop.instance()) {
       shared.directory().freeze().remove(writer);
+      shared.heap().stopped(name);
       lifecycle.stopped().forEach(this::execute);
     }
     return Behaviors.unhandled();
@@ -158,7 +160,9 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     } else {
       apply(command);
     }
-    return lifecycle.phase() == TopicLifecycle.Phase.STOPPED ? Behaviors.stopped() : this;
+    return hasNoRoom || lifecycle.phase() == TopicLifecycle.Phase.STOPPED
+        ? Behaviors.stopped()
+        : this;
   }
 
   private void apply(Command input) {
@@ -175,11 +179,19 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
 
   private void onKept(EventKeeper.Reply<TopicState> reply) {
     if (kept.replied(reply)) {
-      host.unreadable(key(), Optional.empty());
-      repair();
+      Optional<String> rejection = shared.heap().startRejection(name, kept.state());
+      host.unreadable(key(), rejection);
+      rejection.ifPresentOrElse(this::stopForLackOfRoom, this::repair);
     } else if (reply instanceof EventKeeper.Unreadable<TopicState> failed && kept.state() == null) {
       host.unreadable(key(), Optional.of(failed.reason()));
     }
+  }
+
+  /** Waiting would take memory too, so the next request starts this actor again. */
+  private void stopForLackOfRoom(String reason) {
+    BrokerException rejection = BrokerException.notStored("topic " + name + ": " + reason);
+    host.tell(new ShardHost.Discard(key(), command -> reject(command, rejection)));
+    hasNoRoom = true;
   }
 
   private void repair() {
@@ -221,7 +233,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     } else if (effect instanceof TopicLifecycle.Store store) {
       kept.persist(
           store.events(),
-          () -> apply(new Stored(Optional.of(kept.state()))),
+          () -> {
+            shared.heap().resized(name, kept.state());
+            apply(new Stored(Optional.of(kept.state())));
+          },
           () -> apply(new Stored(Optional.empty())));
     } else if (effect instanceof TopicLifecycle.QueryServers query) {
       queryServers(query.creator());

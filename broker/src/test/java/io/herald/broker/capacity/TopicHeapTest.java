@@ -8,6 +8,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -16,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -154,6 +158,38 @@ class TopicHeapTest {
       created++;
     }
     assertThat(created).isEqualTo(50);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"true, 175", "false, 1000"})
+  void aSurvivorRunsOnlyTheTopicsThatFit(boolean isShared, int fitting) {
+    TopicHeap heap = new TopicHeap(stats, budget, isShared);
+    assertThat(IntStream.range(0, 1000).filter(n -> start(heap, n))).hasSize(fitting);
+    assertThat(heap.startRejection(ANY, TopicState.NONE)).as("needs no room").isEmpty();
+
+    heap.stopped(new TopicName("topic0"));
+    assertThat(start(heap, 1000)).isTrue();
+  }
+
+  @Test
+  void aSurvivorKeepsALimitedNumberOfIdleTopicsAndCanStartThemAgain() {
+    TopicHeap heap = new TopicHeap(stats, budget, true);
+    int loaded = 0;
+    while (loaded < 1000 && start(heap, loaded)) {
+      heap.stopped(new TopicName("topic" + loaded++));
+    }
+    assertThat(loaded).isEqualTo(350);
+    assertThat(start(heap, 0)).isTrue();
+  }
+
+  private boolean start(TopicHeap heap, int number) {
+    var name = new TopicName("topic" + number);
+    TopicState state = TopicState.NONE.apply(new TopicEvent.TopicCreated(1, TopicSpec.of(1)));
+    boolean isAdmitted = heap.startRejection(name, state).isEmpty();
+    if (isAdmitted) {
+      stats.partition(name, 0);
+    }
+    return isAdmitted;
   }
 
   /** Otherwise, a tenant could take their memory, or exhaust the heap by starting all of them. */

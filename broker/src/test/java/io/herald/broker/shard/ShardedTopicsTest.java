@@ -249,6 +249,27 @@ class ShardedTopicsTest {
   }
 
   @Test
+  void aSurvivorRejectsTheClientsOfATopicThatDoesNotFitUntilThereIsRoom() {
+    expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
+    expectApplied(new CreateChannel(ARCHIVE, List.of()));
+    publish("before the failover");
+    assertThat(leadership.resign()).succeedsWithin(TIMEOUT);
+    var other = new TopicName("other");
+    TopicState wide = TopicState.NONE.apply(new TopicEvent.TopicCreated(1, TopicSpec.of(1024)));
+    assertThat(shared.heap().startRejection(other, wide)).isEmpty();
+    leadership.elect();
+
+    StatusReply<Published> rejected = tryPublish("without room");
+    expectReason(rejected, Reason.NOT_STORED);
+    assertThat(rejected.getError()).hasMessageContaining("more topics than fit in its memory");
+    assertThat(shards.unreadableTopics()).containsExactly("orders");
+
+    shared.heap().stopped(other);
+    Await.until("the topic runs again", () -> tryPublish("with room").isSuccess());
+    assertThat(shards.unreadableTopics()).isEmpty();
+  }
+
+  @Test
   void aFullDiskRejectsOnlyNewTopicsThatNoConsumerNeeds() {
     TopicName dead = new TopicName("orders.archive.dead");
     var spec = TopicSpec.of(1);

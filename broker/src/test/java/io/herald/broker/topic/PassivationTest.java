@@ -222,7 +222,7 @@ class PassivationTest {
   }
 
   @Test
-  void aNewLeaderLoadsItsTopicsHoweverFullTheBudgetIs() {
+  void aNewLeaderLoadsItsTopicsAlthoughTheBudgetIsExceeded() {
     start(true, 2);
     publish("a");
     awaitIdle();
@@ -235,7 +235,7 @@ class PassivationTest {
 
   /** Counts more running topics than any tenant could create, so no minimum is left either. */
   private void overdrawBudget() {
-    for (int n = 0; n < 200; n++) {
+    for (int n = 0; n < 100; n++) {
       world.shared.stats().partition(new TopicName("loud" + n), 0);
     }
     world.shared.heap().release(name); // its grant would expire within seconds
