@@ -107,7 +107,7 @@ public final class Producer implements AutoCloseable {
   private final boolean waitsWhenFull;
   private final long timeoutNanos;
   private final Tracing tracing;
-  private final Discovery discovery;
+  private volatile Discovery discovery; // null without lookups, and before the start
   private final Map<Lookup, Map<String, Set<String>>> named = new ConcurrentHashMap<>();
 
   /** The newest unconfirmed message of each partition key. */
@@ -150,11 +150,19 @@ public final class Producer implements AutoCloseable {
     tracing = Tracing.of(settings);
     callbacks = new Callbacks(settings.value(EXECUTOR), this::addAnswered);
     clock.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
-    connect(builder.brokers, true);
-    discovery =
-        builder.lookups.isEmpty()
-            ? null
-            : new Discovery(builder.lookups, this::ask, settings, this::found);
+    List<String> fixed = List.copyOf(builder.brokers);
+    List<String> lookups = List.copyOf(builder.lookups);
+    builder.prerequisite.whenComplete((result, failure) -> begin(fixed, lookups));
+  }
+
+  private void begin(List<String> fixed, List<String> lookups) {
+    connect(fixed, true);
+    if (!lookups.isEmpty()) {
+      discovery = new Discovery(lookups, this::ask, settings, this::found);
+      if (isClosed) {
+        discovery.stop();
+      }
+    }
   }
 
   /**
@@ -175,6 +183,7 @@ public final class Producer implements AutoCloseable {
     private final List<String> lookups = new ArrayList<>();
     private ClientSettings settings = ClientSettings.DEFAULTS;
     private ClientListener listener = ClientListener.NONE;
+    private CompletionStage<?> prerequisite = CompletableFuture.completedStage(null);
 
     private Builder() {}
 
@@ -203,6 +212,15 @@ public final class Producer implements AutoCloseable {
     /** Sets the listener for connection events. */
     public Builder listener(ClientListener newListener) {
       listener = newListener;
+      return this;
+    }
+
+    /**
+     * Connects only after this stage has ended, such as the creation of channels that must not miss
+     * a message. Until then, messages wait as they do while no broker is reachable.
+     */
+    public Builder after(CompletionStage<?> stage) {
+      prerequisite = stage;
       return this;
     }
 

@@ -146,15 +146,27 @@ public final class TopicDeclaration {
       throw failure == null ? new IOException("no lookup lists a broker") : failure;
     }
     failure = null;
+    boolean hasAnyResponded = false;
     for (String broker : targets) {
       try {
         createChannels(settings, broker);
+        hasAnyResponded = true;
       } catch (IOException e) {
+        hasAnyResponded |= e instanceof BrokerRejectedException;
         failure = new IOException(broker + ": " + e.getMessage(), e);
       }
     }
     if (failure != null) {
-      throw failure;
+      throw hasAnyResponded ? new PartlyCreatedException(failure) : failure;
+    }
+  }
+
+  /** A broker has responded, but it has rejected a channel, or another broker has failed. */
+  public static final class PartlyCreatedException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    private PartlyCreatedException(IOException cause) {
+      super(cause.getMessage(), cause);
     }
   }
 

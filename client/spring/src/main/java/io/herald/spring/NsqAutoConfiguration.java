@@ -123,11 +123,12 @@ public class NsqAutoConfiguration {
 
   @Bean
   @ConditionalOnMissingBean
-  Producer nsqProducer(NsqProperties properties, ClientSettings settings) {
+  Producer nsqProducer(NsqProperties properties, ClientSettings settings, NsqTopics topics) {
     return Producer.builder()
         .lookup(properties.lookups())
         .brokers(properties.brokerAddresses())
         .settings(settings)
+        .after(topics.created())
         .start();
   }
 

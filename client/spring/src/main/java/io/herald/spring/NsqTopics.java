@@ -3,6 +3,7 @@ package io.herald.spring;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
+import io.herald.client.TopicDeclaration.PartlyCreatedException;
 import io.herald.common.retry.Backoff;
 import io.herald.spring.NsqFailureAnalyzer.InvalidPropertyException;
 import java.io.IOException;
@@ -10,6 +11,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -38,7 +40,8 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   private final ClientSettings settings;
   private final NsqListeners listeners;
   private final CountDownLatch closed = new CountDownLatch(1);
-  private Map<String, Set<String>> known; // channels by topic; null until first declared
+  private final CompletableFuture<Void> created = new CompletableFuture<>();
+  private volatile Map<String, Set<String>> known; // channels by topic; null until first declared
 
   NsqTopics(
       Declared declared,
@@ -67,6 +70,11 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
   @Override
   public void afterSingletonsInstantiated() {
     declare();
+  }
+
+  /** Completes once each topic has its channels on some broker, or has been rejected. */
+  CompletionStage<Void> created() {
+    return created;
   }
 
   /**
@@ -107,6 +115,7 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
           if (!firstTry.completeExceptionally(wrong)) {
             LOG.error("cannot create topics and channels: {}", wrong.getMessage());
           }
+          created.complete(null);
           return;
         } catch (IOException e) {
           if (firstTry.complete(null)) {
@@ -129,12 +138,23 @@ final class NsqTopics implements SmartInitializingSingleton, DisposableBean {
       }
       wanted.apply(settings, properties.lookups());
     }
+    PartlyCreatedException partly = null;
     for (Map.Entry<String, Set<String>> topic : channels.entrySet()) {
       TopicDeclaration wanted = TopicDeclaration.of(topic.getKey());
       for (String channel : topic.getValue()) {
         wanted = wanted.withChannel(channel);
       }
-      wanted.createChannels(settings, properties.lookup(), properties.brokers());
+      try {
+        wanted.createChannels(settings, properties.lookup(), properties.brokers());
+      } catch (PartlyCreatedException e) { // this may last, so it must not stop publishing
+        partly = e;
+      }
+    }
+    if (channels.equals(known)) { // otherwise, another thread declares those of later listeners
+      created.complete(null);
+    }
+    if (partly != null) {
+      throw partly;
     }
   }
 

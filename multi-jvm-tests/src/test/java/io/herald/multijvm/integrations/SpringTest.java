@@ -403,6 +403,53 @@ class SpringTest {
     }
   }
 
+  /** Only the declaration needs the lookup, so nothing else would delay the message. */
+  @Test
+  void aMessageWaitsForTheChannelsOfALateDeclaration() throws Exception {
+    String topic = BROKER.topic();
+    InetSocketAddress late = FreePort.onLoopback();
+    Map<String, String> properties =
+        Map.of(
+            "nsq.brokers",
+            "127.0.0.1:" + BROKER.process().tcp().getPort(),
+            "nsq.lookup",
+            "127.0.0.1:" + late.getPort(),
+            "nsq.topics.declared-late.channels[0]",
+            "audit",
+            "nsq.topics.declared-late.channels[1]",
+            "billing");
+    try (AnnotationConfigApplicationContext context = start(topic, properties)) {
+      CompletableFuture<?> sent = context.getBean(NsqTemplate.class).send("declared-late", "first");
+      Await.until(
+          "the listeners have connected",
+          () -> BROKER.http().topicStats(topic).path("channels").size(),
+          count -> count == 2);
+      assertThat(sent).isNotDone();
+      try (FaultProxy lookup = new FaultProxy(late, BROKER.process().lookupHttp())) {
+        assertThat(lookup.address()).isEqualTo(late);
+        sent.get();
+      }
+      Await.until(
+          "both channels have the message",
+          () ->
+              BROKER.http().topicStats("declared-late").path("channels").findValuesAsText("depth"),
+          List.of("1", "1")::equals);
+    }
+  }
+
+  @Test
+  void oneBrokerThatIsDownDoesNotDelayPublishing() throws Exception {
+    String topic = BROKER.topic();
+    String brokers = FreePort.address() + ",127.0.0.1:" + BROKER.process().tcp().getPort();
+    try (AnnotationConfigApplicationContext context =
+        start(topic, Map.of("nsq.brokers", brokers))) {
+      context.getBean(NsqTemplate.class).publish(topic, new Order(1, "Ada"));
+      Shop shop = context.getBean(Shop.class);
+      assertThat(new Object[] {shop.handled.take(), shop.handled.take()})
+          .containsExactlyInAnyOrder(new Order(1, "Ada"), 1);
+    }
+  }
+
   private static double finished(MeterRegistry meters, String channel) {
     return meters.get("nsq.consumer.finished").tag("channel", channel).functionCounter().count();
   }
