@@ -74,7 +74,7 @@ final class CassandraCommand implements Callable<Integer> {
       description =
           "When writes are acknowledged: batch = after an fsync, group = after an"
               + " fsync shared by several writes, periodic = before the fsync, so a power"
-              + " failure can lose messages [${DEFAULT-VALUE}].")
+              + " failure can lose messages and nodes need --durability=process [${DEFAULT-VALUE}].")
   private CassandraOptions.CommitLogSync commitLogSync;
 
   @Option(

@@ -19,6 +19,7 @@ import io.herald.persistence.cassandra.CassandraChecks;
 import io.herald.persistence.cassandra.CassandraConfig;
 import io.herald.persistence.cassandra.CassandraConnection;
 import io.herald.persistence.cassandra.CassandraContact;
+import io.herald.persistence.cassandra.CassandraDurability;
 import io.herald.persistence.cassandra.CassandraException;
 import io.herald.persistence.cassandra.CassandraHealth;
 import io.herald.persistence.cassandra.CassandraLeaseTable;
@@ -49,20 +50,21 @@ final class CassandraNodeStore implements NodeStore {
 
   private CassandraNodeStore(
       CassandraConnection connection,
-      CassandraContact contact,
+      CassandraDurability durability,
       String schemaId,
       List<String> warnings,
       int writeBytesMax,
       Settings settings,
       DataDirectory directory) {
     this.connection = connection;
-    this.contact = contact;
+    this.contact = contact(settings.cassandra());
     this.schemaId = schemaId;
     this.warnings = warnings;
     this.writeBytesMax = writeBytesMax;
-    this.health = new CassandraHealth(connection);
+    this.health = new CassandraHealth(connection, durability);
     this.restoredMillis = RestoreMark.millis(directory.path());
-    this.leases = new NodeLeases(new CassandraLeaseTable(connection), settings, directory.path());
+    var table = new CassandraLeaseTable(connection, health::durabilityProblem);
+    this.leases = new NodeLeases(table, settings, directory.path());
   }
 
   /** Connects to Cassandra, and validates its schema and settings. */
@@ -71,8 +73,8 @@ final class CassandraNodeStore implements NodeStore {
     CassandraConnection connection =
         CassandraConnection.open(contact, settings.cluster().clusterJoinTimeout());
     try {
-      boolean requireDurable = settings.cassandra().requireDurableCassandra();
-      CassandraChecks checks = new CassandraChecks(connection, requireDurable);
+      var durability = new CassandraDurability(connection, settings.store().durability());
+      CassandraChecks checks = new CassandraChecks(connection, durability);
       List<String> warnings = checks.run();
       int writeBytesMax = checks.writeBytesMax();
       if (settings.broker().dedupKeysBytesMax() > writeBytesMax) {
@@ -86,7 +88,7 @@ final class CassandraNodeStore implements NodeStore {
       }
       String schemaId = new CassandraSchema(connection).id();
       return new CassandraNodeStore(
-          connection, contact, schemaId, warnings, writeBytesMax, settings, directory);
+          connection, durability, schemaId, warnings, writeBytesMax, settings, directory);
     } catch (CassandraException unusable) {
       connection.close();
       throw unusable;

@@ -69,7 +69,9 @@ final class StartScreen {
 
   private static String durability(StoreSettings store) {
     if (store.store() == StoreSettings.Kind.CASSANDRA) {
-      return "quorum (OK once a majority of Cassandra replicas has the message)";
+      return store.durability() == Durability.POWER
+          ? "power (OK after fsync on a majority of Cassandra replicas; survives power loss)"
+          : "process (OK once a majority of Cassandra replicas has the message, maybe before fsync)";
     }
     return store.durability() == Durability.POWER
         ? "power (OK after fsync; survives power loss)"

@@ -2,7 +2,7 @@ package io.herald.config;
 
 import java.util.Locale;
 
-/** Which failures an acknowledged write survives (embedded store). */
+/** Which failures an acknowledged write survives. The replicated store ignores it. */
 public enum Durability {
   /** Acknowledged after fsync; survives power loss. */
   POWER,

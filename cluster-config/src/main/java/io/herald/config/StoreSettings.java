@@ -38,9 +38,10 @@ public record StoreSettings(
   static final Setting<Durability> DURABILITY =
       Setting.of("durability", ValueType.words(Durability.class), Durability.POWER)
           .describedAs(
-              "When a publish is acknowledged (embedded store): power = after fsync,"
-                  + " survives power loss; process = once written to the operating system,"
-                  + " survives kill -9.");
+              "When a publish is acknowledged: power = after fsync, survives power loss;"
+                  + " process = once written to the operating system, survives kill -9. With"
+                  + " Cassandra, process accepts any commitlog_sync. The replicated store always"
+                  + " fsyncs.");
 
   static final Setting<Duration> SYNC_INTERVAL =
       Setting.of("sync-interval", DURATION, Duration.ofSeconds(1))

@@ -128,7 +128,6 @@ final class Samples {
       cassandra-datacenter east
       cassandra-username  herald
       cassandra-password  secret
-      require-durable-cassandra true
       lease-duration      9s
       """;
 

@@ -150,6 +150,7 @@ class SharedStoreClusterTest {
 
   private LaunchOptions options() {
     return SharedCassandra.onKeyspace(cassandra, KEYSPACE)
+        .withHerald("--durability", "process")
         .withHerald("--cassandra-username", "herald");
   }
 
@@ -198,7 +199,6 @@ class SharedStoreClusterTest {
     for (BrokerProcess node : nodes) {
       assertThat(node.logged("${no}", "p\\ssword")).isEmpty();
       assertThat(node.logged("warning"))
-          .anyMatch(line -> line.contains("commitlog_sync is periodic: Cassandra acknowledges"))
           .anyMatch(line -> line.contains("replication factor 1: losing one Cassandra node"));
     }
   }
@@ -222,12 +222,15 @@ class SharedStoreClusterTest {
   }
 
   @Test
-  void aNodeMayRequireADurableCassandra() {
+  void byDefaultANodeRejectsACassandraThatAcknowledgesBeforeTheFsync() {
     FailedStart.expect(
-            withPassword().with("--require-durable-cassandra=true"),
-            "commitlog_sync is periodic: Cassandra acknowledges before fsync, so a power failure on its"
-                + " nodes loses acknowledged messages; set it to batch or group"
-                + " (--require-durable-cassandra)")
+            SharedCassandra.onKeyspace(cassandra, KEYSPACE)
+                .withHerald("--cassandra-username", "herald")
+                .withHerald("--config", files.resolve("herald.conf").toString()),
+            "Cassandra acknowledges writes before the fsync on "
+                + cassandra.address()
+                + " (periodic)")
+        .contains("set commitlog_sync to batch or group", "--durability=process")
         .doesNotContain("ssword");
   }
 

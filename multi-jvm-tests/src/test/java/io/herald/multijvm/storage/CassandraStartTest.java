@@ -5,18 +5,24 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.datastax.oss.driver.api.core.CqlSession;
 import io.herald.common.format.DataFormat;
+import io.herald.config.Durability;
+import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.FailedStart;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HeraldTool;
+import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.persistence.cassandra.CassandraChecks;
 import io.herald.persistence.cassandra.CassandraConnection;
 import io.herald.persistence.cassandra.CassandraContact;
+import io.herald.persistence.cassandra.CassandraDurability;
 import io.herald.persistence.cassandra.CassandraException;
 import io.herald.persistence.cassandra.CassandraSchema;
+import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -63,7 +69,7 @@ class CassandraStartTest {
   void onlyTheSchemaAndEventFormatOfThisReleaseAreUsed() throws Exception {
     try (CassandraConnection connection = open(address(), "datacenter1", LIMIT);
         CqlSession session = CASSANDRA.process().session()) {
-      CassandraChecks checks = new CassandraChecks(connection, true);
+      CassandraChecks checks = checks(connection);
       CassandraSchema schema = new CassandraSchema(connection);
       createKeyspace(session, 1);
       assertThatThrownBy(checks::run).hasMessageEndingWith(" has no schema; " + fix());
@@ -72,6 +78,10 @@ class CassandraStartTest {
       assertThat(checks.writeBytesMax())
           .as("half a commit log segment")
           .isBetween(7 << 20, 8 << 20);
+
+      session.execute("ALTER KEYSPACE " + keyspace + " WITH durable_writes = false");
+      assertThatThrownBy(checks::run).hasMessageEndingWith(" WITH durable_writes = true");
+      session.execute("ALTER KEYSPACE " + keyspace + " WITH durable_writes = true");
 
       setVersion(session, "herald", 0);
       assertThatThrownBy(checks::run)
@@ -102,6 +112,27 @@ class CassandraStartTest {
     }
   }
 
+  @Test
+  void aRunningNodeAcknowledgesNothingWhileCassandraIsNotDurable() throws Exception {
+    SharedCassandra.applySchema(CASSANDRA.process(), keyspace);
+    LaunchOptions options =
+        SharedCassandra.onKeyspace(CASSANDRA.process(), keyspace)
+            .withHerald("--lease-duration", "4s");
+    try (BrokerProcess node = BrokerProcess.start(options);
+        CqlSession session = CASSANDRA.process().session()) {
+      var http = new HttpProbe(node.http());
+      Callable<String> publish = () -> http.post("/pub?topic=orders", "order").text();
+      Await.until("a publish is accepted", LIMIT, publish::call, "OK"::equals);
+
+      session.execute("ALTER KEYSPACE " + keyspace + " WITH durable_writes = false");
+      Await.until(
+          "a publish is rejected", LIMIT, publish::call, text -> text.contains("durable_writes"));
+
+      session.execute("ALTER KEYSPACE " + keyspace + " WITH durable_writes = true");
+      Await.until("a publish is accepted again", LIMIT, publish::call, "OK"::equals);
+    }
+  }
+
   /** QUORUM needs two of three replicas, so no write could ever succeed. */
   @Test
   void moreReplicasThanNodesAreRejected() throws Exception {
@@ -123,9 +154,13 @@ class CassandraStartTest {
       String tooFew = "Not enough replicas available for query at consistency QUORUM (2 required";
       assertThatThrownBy(() -> new CassandraSchema(connection).apply(0))
           .hasMessageStartingWith("cannot apply the schema: " + tooFew);
-      assertThatThrownBy(new CassandraChecks(connection, false)::run)
+      assertThatThrownBy(checks(connection)::run)
           .hasMessageStartingWith("cannot check Cassandra: " + tooFew);
     }
+  }
+
+  private static CassandraChecks checks(CassandraConnection connection) {
+    return new CassandraChecks(connection, new CassandraDurability(connection, Durability.POWER));
   }
 
   private static String address() {

@@ -2,7 +2,6 @@ package io.herald.persistence.cassandra;
 
 import com.datastax.oss.driver.api.core.DriverException;
 import com.datastax.oss.driver.api.core.cql.Row;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -10,12 +9,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * Checks Cassandra's schema, replication and commit log settings at startup.
- *
- * @param requireDurable whether to reject a cluster that acknowledges writes before fsync
- */
-public record CassandraChecks(CassandraConnection connection, boolean requireDurable) {
+/** Checks Cassandra's schema, replication and durability at startup. */
+public record CassandraChecks(CassandraConnection connection, CassandraDurability durability) {
   private static final int MUTATION_BYTES_DEFAULT = 16 << 20;
   private static final Pattern SIZE = Pattern.compile("(\\d{1,12})(B|KiB|MiB|GiB)");
 
@@ -26,17 +21,18 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
    * @throws CassandraException if the cluster must not be used
    */
   public List<String> run() throws CassandraException {
-    List<String> warnings = new ArrayList<>();
     try {
       CassandraSchema schema = new CassandraSchema(connection);
       schema.check();
-      replicationWarning(schema.replication()).ifPresent(warnings::add);
-      checkCommitLog(warnings);
+      Optional<String> problem = durability.problem();
+      if (problem.isPresent()) {
+        throw new CassandraException(problem.get());
+      }
+      return replicationWarning(schema.replication()).stream().toList();
     } catch (DriverException failure) {
       throw new CassandraException(
           "cannot check Cassandra: " + CassandraConnection.reason(failure), failure);
     }
-    return warnings;
   }
 
   /**
@@ -81,11 +77,7 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
    * @param replication in Cassandra's format; QUORUM counts the replicas in all data centers
    */
   static Optional<String> replicationWarning(Map<String, String> replication) {
-    int replicas =
-        replication.entrySet().stream()
-            .filter(entry -> !entry.getKey().equals("class"))
-            .mapToInt(entry -> leadingNumber(entry.getValue()))
-            .sum();
+    int replicas = replicas(replication);
     int quorum = replicas / 2 + 1;
     int spare = replicas - quorum;
     if (replicas == 1) {
@@ -100,26 +92,17 @@ public record CassandraChecks(CassandraConnection connection, boolean requireDur
     return Optional.empty();
   }
 
+  /** The number of replicas in all data centers. */
+  static int replicas(Map<String, String> replication) {
+    return replication.entrySet().stream()
+        .filter(entry -> !entry.getKey().equals("class"))
+        .mapToInt(entry -> leadingNumber(entry.getValue()))
+        .sum();
+  }
+
   /** Parses a replication factor, including the transient form {@code 3/1}, which counts as 3. */
   private static int leadingNumber(String factor) {
     String digits = factor.replaceFirst("\\D.*", "");
     return digits.isEmpty() ? 0 : Integer.parseInt(digits);
-  }
-
-  /** Reads the configuration of one Cassandra node and assumes that the others match. */
-  private void checkCommitLog(List<String> warnings) throws CassandraException {
-    String sync = setting("commitlog_sync").orElse("unknown");
-    if (sync.equals("batch") || sync.equals("group")) {
-      return;
-    }
-    String risk =
-        "commitlog_sync is "
-            + sync
-            + ": Cassandra acknowledges before fsync, so a power failure on its nodes"
-            + " loses acknowledged messages; set it to batch or group";
-    if (requireDurable) {
-      throw new CassandraException(risk + " (--require-durable-cassandra)");
-    }
-    warnings.add(risk);
   }
 }

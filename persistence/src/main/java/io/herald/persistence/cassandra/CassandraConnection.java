@@ -7,6 +7,7 @@ import com.datastax.oss.driver.api.core.auth.AuthenticationException;
 import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
 import com.datastax.oss.driver.api.core.cql.Row;
 import com.datastax.oss.driver.api.core.cql.SimpleStatement;
+import com.datastax.oss.driver.api.core.loadbalancing.NodeDistance;
 import com.datastax.oss.driver.api.core.metadata.Node;
 import com.typesafe.config.ConfigRenderOptions;
 import io.herald.common.retry.LogLimit;
@@ -99,7 +100,13 @@ public final class CassandraConnection implements AutoCloseable {
 
   private static CqlSession connect(CassandraContact contact) {
     String config = CassandraConfig.driver(contact).root().render(ConfigRenderOptions.concise());
-    return CqlSession.builder().withConfigLoader(DriverConfigLoader.fromString(config)).build();
+    return CqlSession.builder()
+        .withConfigLoader(DriverConfigLoader.fromString(config))
+        // Connect to other data centers too, for CassandraDurability. They get no other requests.
+        .withNodeDistanceEvaluator(
+            (node, local) ->
+                contact.datacenter().equals(node.getDatacenter()) ? null : NodeDistance.REMOTE)
+        .build();
   }
 
   /** Fails if the configured data center has no nodes, because the driver uses no others. */

@@ -15,7 +15,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 
 /** The lease tables in Cassandra. Every change of a lease is a lightweight transaction. */
 public final class CassandraLeaseTable implements LeaseTable {
@@ -28,11 +30,21 @@ public final class CassandraLeaseTable implements LeaseTable {
   private static final String SETTINGS = "settings";
 
   private final CassandraConnection connection;
+  private final Supplier<Optional<String>> obstacle;
   private final String sessions;
   private final String ownerships;
 
   public CassandraLeaseTable(CassandraConnection connection) {
+    this(connection, Optional::empty);
+  }
+
+  /**
+   * Creates a table whose lease operations fail while there is an obstacle. The node then stops its
+   * partitions and acknowledges nothing, as if Cassandra were unavailable.
+   */
+  public CassandraLeaseTable(CassandraConnection connection, Supplier<Optional<String>> obstacle) {
     this.connection = connection;
+    this.obstacle = obstacle;
     this.sessions = connection.contact().keyspace() + ".sessions";
     this.ownerships = connection.contact().keyspace() + ".ownerships";
   }
@@ -150,7 +162,10 @@ public final class CassandraLeaseTable implements LeaseTable {
   }
 
   private CompletionStage<AsyncResultSet> execute(String cql, Object... values) {
-    return connection.session().executeAsync(CassandraConnection.statement(cql, values));
+    Optional<String> reason = obstacle.get();
+    return reason.isPresent()
+        ? CompletableFuture.failedStage(new CassandraException(reason.get()))
+        : connection.session().executeAsync(CassandraConnection.statement(cql, values));
   }
 
   /**
