@@ -348,15 +348,6 @@ groups:
           summary: "{{ or $labels.topic `other topics` }}{{ with $labels.channel }}/{{ . }}{{ end }} has skipped messages that are corrupt or missing"
           description: "The log has their offsets. Publish them again, or restore a backup."
 
-      - alert: HeraldClientGaveUp
-        expr: |-
-          max by (cluster, namespace, service, job, topic, channel) (
-            max_over_time(herald_recently_discarded_messages{job="herald",reason="gave_up"}[3m]))
-        labels: { severity: critical }
-        annotations:
-          summary: "Consumers of {{ or $labels.topic `other topics` }}{{ with $labels.channel }}/{{ . }}{{ end }} are probably discarding messages after five attempts"
-          description: "Set MaxAttempts (go-nsq) or max_tries (pynsq) to 0. List the messages with: herald channel peek {{ $labels.topic }} {{ $labels.channel }} --state=gave_up"
-
       - alert: HeraldDeadLetters
         expr: |-
           max by (cluster, namespace, service, job, topic, channel) (

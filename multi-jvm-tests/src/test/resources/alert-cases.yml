@@ -280,11 +280,6 @@ cases:
       a herald_recently_discarded_messages{topic="orders",channel="billing",reason="lost"}: {0: 1}
 
   - failures:
-      - "Dropped messages: go-nsq or pynsq gives up after five attempts"
-    series:
-      a herald_recently_discarded_messages{topic="orders",channel="billing",reason="gave_up"}: {0: 1}
-
-  - failures:
       - "Dropped messages: A message is dead-lettered"
     series:
       a herald_recently_discarded_messages{topic="orders",channel="billing",reason="dead_lettered"}: {0: 1}

@@ -725,8 +725,9 @@ class AdminCommandsTest {
   }
 
   @Test
-  void discardedMessagesAreReported() throws Exception {
-    String warning = "Consumers of lossy/c have probably discarded 1 message after five attempts.";
+  void clientsThatGiveUpAreReported() throws Exception {
+    String warning =
+        "Consumers of lossy/c may have given up on 1 message at their own attempt limit.";
     try (NsqConnection consumer = NsqConnection.open(node.tcp().socketAddress())) {
       consumer.identify("{\"user_agent\":\"go-nsq/1.1.0\"}");
       consumer.sub("lossy", "c");
@@ -741,7 +742,7 @@ class AdminCommandsTest {
           () -> String.join(" ", lines("status", "--interval=0")).contains(warning));
     }
     assertThat(String.join(" ", lines("channel", "describe", "lossy", "c")))
-        .contains(warning, "herald channel peek lossy c --state=gave_up");
+        .contains(warning, "herald dead-letters lossy c");
   }
 
   @ParameterizedTest

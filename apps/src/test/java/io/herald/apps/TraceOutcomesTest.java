@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
@@ -42,17 +41,11 @@ class TraceOutcomesTest {
     ids.put("canceled", publish("t", "&defer=3600000"));
     node.post("/channel/cancel" + channel + "&id=" + ids.get("canceled"));
     try (NsqConnection consumer = node.connection()) {
-      consumer.identify("{\"user_agent\":\"go-nsq/1.1.0\"}");
       consumer.sub("t", "c");
       consumer.rdy(1);
       ids.put("finished", publish("t", ""));
       consumer.fin(next(consumer).id());
-      ids.put("gave_up", publish("t", ""));
-      for (int attempt = 1; attempt < 6; attempt++) {
-        consumer.req(next(consumer).id(), Duration.ZERO);
-      }
-      consumer.fin(next(consumer).id());
-      await("t", ids.get("gave_up"), "gave_up");
+      await("t", ids.get("finished"), "finished");
     }
     for (Map.Entry<String, String> each : ids.entrySet()) {
       assertThat(node.herald("trace", "t", each.getValue()))

@@ -95,7 +95,7 @@ final class HealthAlerts {
     }
     String page = channel(warning.topic(), warning.channel());
     return switch (warning.kind()) {
-      case DISCARDED -> page + "?tab=gave_up";
+      case GAVE_UP -> page + "?tab=dead";
       case EXPIRING -> page + "?tab=settings";
       case DROPPED -> topic(warning.topic());
       case BACKLOG ->

@@ -269,13 +269,13 @@ class ClusterCountersTest {
   }
 
   @Test
-  void reportsDiscardedMessagesForADay() {
+  void reportsClientsThatGiveUpForADay() {
     ChannelPart channel = channel("ch", 0, 5, 0, 1);
     channel.counts().set(Count.GAVE_UP, 2);
     channel.counts().set(Count.GAVE_UP_AT, Instant.now().getEpochSecond() * 1_000_000_000);
     NodeCounters node = node(topic("orders", 5, channel));
-    assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=gave_up");
-    assertThat(concerns(node).text()).contains("discarded 2 messages", "MaxAttempts", "max_tries");
+    assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=dead");
+    assertThat(concerns(node).text()).contains("given up on 2 messages", "dead-letters orders ch");
     assertThat(
             alerts(
                 snapshot(Map.of(ONE, new Observation(node, node, 0))),

@@ -260,7 +260,7 @@ public final class ChannelCommand extends CommandGroup {
     if (gaveUp > 0) {
       lines.add("");
       lines.addAll(
-          TextTable.wrapped(ChannelWarning.discarded(subject.topic(), subject.channel(), gaveUp)));
+          TextTable.wrapped(ChannelWarning.gaveUp(subject.topic(), subject.channel(), gaveUp)));
     }
     Optional<Diagnosis> diagnosis = stats.diagnosis(node);
     if (diagnosis.isPresent()) {

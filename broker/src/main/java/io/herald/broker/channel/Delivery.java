@@ -358,8 +358,7 @@ final class Delivery {
             || ledger.parked().count() > 0
             || !batches.unreadDeferrals().isEmpty()
             || ledger.hasDeadLetters()
-            || ledger.deadLetters().hasReasons()
-            || giveUps.latest().length > 0;
+            || ledger.deadLetters().hasReasons();
     if (isInMemory || memory.mustStayCharged()) {
       return 0;
     }
@@ -761,9 +760,8 @@ final class Delivery {
     }
 
     @Override
-    public void gaveUp(long offset, Subscriber consumer) {
-      giveUps.add(offset, consumer.stats());
-      ledger.gaveUp(offset, NodeClock.millis());
+    public void gaveUp(long offset, Subscriber consumer, GiveUps.Fate fate) {
+      giveUps.add(offset, consumer.stats(), fate);
     }
 
     @Override

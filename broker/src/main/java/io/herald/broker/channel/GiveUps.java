@@ -3,7 +3,6 @@ package io.herald.broker.channel;
 import static io.herald.broker.stats.Count.GAVE_UP;
 import static io.herald.broker.stats.Count.GAVE_UP_AT;
 
-import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.stats.Discards;
@@ -14,16 +13,29 @@ import io.herald.protocol.message.MessageId;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.Optional;
 
 /**
- * Records the messages that a consumer has probably discarded. By default, go-nsq and pynsq finish
- * a message at its sixth attempt without calling the handler. That cannot be distinguished from a
- * success, so the message stays finished. Runs in its {@link Channel}.
+ * Counts and logs the FINs with which a client may have given up ({@link ClientAttemptLimit}). Runs
+ * in its {@link Channel}.
  */
 final class GiveUps {
-  /** The attempt at which go-nsq and pynsq discard a message by default. */
-  static final int ATTEMPT = ChannelAccess.GIVE_UP_ATTEMPT;
+  /** What has become of such a message. */
+  enum Fate {
+    DEAD_LETTERED(
+        "It is kept as a dead letter until you redrive or discard it; see"
+            + " \"herald dead-letters %1$s %2$s\""),
+    RETRIED(
+        "It is delivered again as attempt 1, because the client may not publish to the dead-letter"
+            + " topic. To get dead letters instead, run"
+            + " \"herald channel config %1$s %2$s max-attempts=5\""),
+    FINISHED("It is not kept, because the channel is ephemeral");
+
+    private final String explanation;
+
+    Fate(String explanation) {
+      this.explanation = explanation;
+    }
+  }
 
   private static final int LATEST_MAX = 100;
   private static final int TEXT_LENGTH_MAX = 100;
@@ -38,18 +50,9 @@ final class GiveUps {
     this.stats = stats;
   }
 
-  /** How to turn off a client library's attempt limit; empty if it is not known to have one. */
-  static Optional<String> remedy(String userAgent) {
-    if (userAgent.contains("go-nsq/")) {
-      return Optional.of("MaxAttempts = 0 (in NSQ's tools, --consumer-opt=max_attempts,0)");
-    }
-    return userAgent.contains("pynsq/") ? Optional.of("max_tries=0") : Optional.empty();
-  }
-
-  /** Records that go-nsq or pynsq has finished a message at the attempt where it gives up. */
-  void add(long offset, ClientStats client) {
+  void add(long offset, ClientStats client, Fate fate) {
     stats.add(GAVE_UP, 1);
-    context.discarded(Discards.Reason.GAVE_UP, 1);
+    context.discarded(Discards.Reason.GAVE_UP, fate == Fate.FINISHED ? 1 : 0);
     stats.set(GAVE_UP_AT, NodeClock.nanos());
     if (latest.size() == LATEST_MAX) {
       latest.removeFirst();
@@ -57,31 +60,22 @@ final class GiveUps {
     latest.addLast(offset);
     String ending = LOG_LIMIT.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
-      warn(offset, client, ending);
+      warn(offset, client, fate, ending);
     }
   }
 
-  private void warn(long offset, ClientStats client, String ending) {
+  private void warn(long offset, ClientStats client, Fate fate, String ending) {
     ChannelSpec spec = context.spec();
-    String id = MessageId.toString(MessageId.of(spec.partition().index(), offset));
-    String userAgent = client.identity().userAgent();
     context
         .log()
         .warn(
-            "{}: {} at {} finished message {} at its sixth attempt, and has probably discarded it"
-                + " unprocessed, because this client gives up after five attempts by default. Set"
-                + " {} in the client, and max-attempts on the channel to get dead letters instead."
-                + " Show the message with \"herald trace {} {}\", and the latest such messages with"
-                + " \"herald channel peek {} {} --state=gave_up\"{}",
+            "{}: the client \"{}\" at {} finished message {} after many attempts, and may have"
+                + " given up without processing it. {}{}",
             spec,
-            Printable.of(userAgent, TEXT_LENGTH_MAX),
+            Printable.of(client.identity().userAgent(), TEXT_LENGTH_MAX),
             client.remoteAddress(),
-            id,
-            remedy(userAgent).orElseThrow(),
-            spec.partition().topic(),
-            id,
-            spec.partition().topic(),
-            spec.name(),
+            MessageId.toString(MessageId.of(spec.partition().index(), offset)),
+            fate.explanation.formatted(spec.partition().topic(), spec.name()),
             ending);
   }
 

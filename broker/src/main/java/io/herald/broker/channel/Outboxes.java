@@ -191,7 +191,7 @@ final class Outboxes {
     private long unwrittenBytes;
     private long countedBytes; // bytes currently charged to DeliveryMemory
     private boolean isPaused;
-    boolean mayGiveUp; // the client may discard messages after five attempts; see GiveUps
+    final boolean mayHaveAttemptLimit;
     final MessageCounts messages;
 
     private Outbox(
@@ -207,7 +207,8 @@ final class Outboxes {
       this.headers = consumer.headers();
       this.stats = consumer.stats().partition(partition);
       this.delivered = delivered;
-      this.mayGiveUp = GiveUps.remedy(consumer.stats().identity().userAgent()).isPresent();
+      this.mayHaveAttemptLimit =
+          ClientAttemptLimit.isPossible(consumer.stats().identity().userAgent(), headers);
     }
 
     /** Adds frames; adjacent ones are merged into one slice. */

@@ -8,6 +8,7 @@ import io.herald.broker.channel.Outboxes.Outbox;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView.MessageState;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.delivery.Limits;
 import io.herald.broker.request.FailMessages;
 import io.herald.broker.request.Settlement;
 import io.herald.config.ChannelSettings;
@@ -31,8 +32,8 @@ final class Settlements {
   interface Listener {
     void finished(long offset);
 
-    /** A client may have discarded this message; see {@link GiveUps}. */
-    void gaveUp(long offset, Subscriber consumer);
+    /** A client may have given up on this message; see {@link ClientAttemptLimit}. */
+    void gaveUp(long offset, Subscriber consumer, GiveUps.Fate fate);
 
     /** A REQ was rejected, because too many messages are deferred. */
     void rejectedDelay();
@@ -44,6 +45,7 @@ final class Settlements {
   private final Listener listener;
   private int failuresMax = NO_LIMIT;
   private boolean hasDeadLetterSettings;
+  private boolean isEphemeral;
 
   Settlements(int partition, ChannelLedger ledger, Outboxes outboxes, Listener listener) {
     this.partition = partition;
@@ -55,10 +57,9 @@ final class Settlements {
   void configure(ChannelName name, ChannelSettings settings) {
     hasDeadLetterSettings =
         settings.maxAttempts().orElse(0) > 0 || !settings.deadLetterTopic().isEmpty();
+    isEphemeral = name.isEphemeral();
     failuresMax =
-        name.isEphemeral() || settings.maxAttempts().isPresent()
-            ? NO_LIMIT
-            : ChannelSettings.FAILURES_MAX;
+        isEphemeral || settings.maxAttempts().isPresent() ? NO_LIMIT : ChannelSettings.FAILURES_MAX;
   }
 
   /** Whether to deny dead-lettering. A channel with dead-letter settings requires no permission. */
@@ -125,20 +126,11 @@ final class Settlements {
     long argument = settlement.argument(n);
     byte kind = settlement.kind(n);
     switch (kind) {
-      case Settlement.FINISH -> {
-        if (outbox.mayGiveUp && ledger.attempts(consumer, offset) == GiveUps.ATTEMPT) {
-          listener.gaveUp(offset, outbox.consumer);
-        }
-        if (ledger.finish(consumer, offset)) {
-          outbox.stats.add(FINISHED, 1);
-          listener.finished(offset);
-        } else {
-          notInFlight(consumer, kind, offset, failures);
-        }
-      }
+      case Settlement.FINISH -> onFinish(outbox, offset, now, failures);
       case Settlement.REQUEUE ->
           onRequeue(outbox, offset, argument, settlement.why(n), now, failures);
       case Settlement.TOUCH -> {
+        noteHandled(outbox, offset);
         if (!ledger.touch(consumer, offset, now)) {
           notInFlight(consumer, kind, offset, failures);
         }
@@ -157,12 +149,51 @@ final class Settlements {
     }
   }
 
+  private void onFinish(Outbox outbox, long offset, long now, List<Failure> failures) {
+    if (mayBeGivingUp(outbox, offset)) {
+      listener.gaveUp(offset, outbox.consumer, giveUp(outbox, offset, now));
+    } else if (ledger.finish(outbox.id, offset)) {
+      listener.finished(offset);
+    } else {
+      notInFlight(outbox.id, Settlement.FINISH, offset, failures);
+      return;
+    }
+    outbox.stats.add(FINISHED, 1);
+  }
+
+  private boolean mayBeGivingUp(Outbox outbox, long offset) {
+    return needsAttemptCheck(outbox)
+        && ClientAttemptLimit.mayBeExceeded(
+            ledger.attempts(outbox.id, offset), outbox.consumer.stats().handledAttempt());
+  }
+
+  private void noteHandled(Outbox outbox, long offset) {
+    if (needsAttemptCheck(outbox)) {
+      outbox.consumer.stats().handled(ledger.attempts(outbox.id, offset));
+    }
+  }
+
+  private boolean needsAttemptCheck(Outbox outbox) {
+    return ledger.highestAttempt() > Limits.CLIENT_ATTEMPTS && outbox.mayHaveAttemptLimit;
+  }
+
+  private GiveUps.Fate giveUp(Outbox outbox, long offset, long now) {
+    if (isEphemeral && !hasDeadLetterSettings) { // nobody would redrive its dead letters
+      ledger.finish(outbox.id, offset);
+      ledger.gaveUp(offset, now);
+      return GiveUps.Fate.FINISHED;
+    } else if (isDenied(outbox.consumer.isDeadLetterDenied())) {
+      ledger.retryGivenUp(offset, now + DENIED_DELAY_MILLIS);
+      return GiveUps.Fate.RETRIED;
+    }
+    ledger.deadLetterGivenUp(offset);
+    return GiveUps.Fate.DEAD_LETTERED;
+  }
+
   private void onRequeue(
       Outbox outbox, long offset, long delay, String why, long now, List<Failure> failures) {
     long consumer = outbox.id;
-    // By default, go-nsq and pynsq discard a message at its sixth attempt. A client that
-    // requeues at that attempt or later does not, so stop reporting it for discards.
-    outbox.mayGiveUp &= ledger.attempts(consumer, offset) < GiveUps.ATTEMPT;
+    noteHandled(outbox, offset);
     boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
     if (requeue(consumer, offset, delay, why, isDenied, now)) {
       outbox.stats.add(REQUEUED, 1);

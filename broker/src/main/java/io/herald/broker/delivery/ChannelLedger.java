@@ -637,6 +637,20 @@ public final class ChannelLedger {
     return window.finish(consumer, offset);
   }
 
+  /** Dead-letters an in-flight message whose FIN may mean that the client has given up. */
+  public void deadLetterGivenUp(long offset) {
+    window.giveUp(offset);
+    int slot = messages.find(offset);
+    deadLetters.add(
+        offset, messages.slots(slot), UnfinishedMessages.index(slot), DeadLetterReason.GAVE_UP);
+  }
+
+  /** Like {@link #deadLetterGivenUp}, but the message starts again at attempt 1. */
+  public void retryGivenUp(long offset, long dueMillis) {
+    window.giveUp(offset);
+    redeliveries.deferAsNew(offset, dueMillis);
+  }
+
   /**
    * Handles REQ. Without a delay, the message goes to the end of the queue; otherwise it is
    * deferred.
@@ -686,6 +700,11 @@ public final class ChannelLedger {
   /** The attempt count of a message that this consumer has in flight; otherwise 0. */
   public int attempts(long consumer, long offset) {
     return window.attempts(consumer, offset);
+  }
+
+  /** The highest attempt count that was delivered since this ledger was created. */
+  public int highestAttempt() {
+    return window.highestAttempt;
   }
 
   /** Handles TOUCH: restarts the timeout, up to a maximum of max-msg-timeout after delivery. */
@@ -877,7 +896,7 @@ public final class ChannelLedger {
     changes.observer(observer);
   }
 
-  /** Records that a FIN probably meant that the client library hit its retry limit and gave up. */
+  /** Records that a FIN may have meant giving up, although the message stays finished. */
   public void gaveUp(long offset, long nowMillis) {
     changes.outcomes.add(Outcome.GAVE_UP, offset, nowMillis);
   }

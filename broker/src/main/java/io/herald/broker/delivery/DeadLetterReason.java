@@ -5,6 +5,8 @@ public enum DeadLetterReason {
   TIMED_OUT("timed out"),
   REQUEUED("requeued"),
   LEFT("consumer left"),
+  /** The consumer finished the message, but may have reached its own attempt limit. */
+  GAVE_UP("client may have given up"),
   /** The node stopped, or the attempt limit was set after the message had already reached it. */
   NOT_FINISHED("not finished");
 

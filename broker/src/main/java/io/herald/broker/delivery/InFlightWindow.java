@@ -40,6 +40,7 @@ final class InFlightWindow {
   long timeouts; // this counter and the next two are totals since startup
   long requeues;
   long finishes;
+  int highestAttempt = 1;
 
   /** Called from the ledger's constructor, after the fields read here have been assigned. */
   InFlightWindow(ChannelLedger ledger) {
@@ -102,6 +103,7 @@ final class InFlightWindow {
     messages.replace(slot, IN_FLIGHT, attempts, consumer.slot, deadline, now);
     messages.slots(slot).failures[UnfinishedMessages.index(slot)] = (char) failures;
     use(1);
+    highestAttempt = Math.max(highestAttempt, attempts);
     deadlineBound = Math.min(deadlineBound, deadline);
     changes.changed(offset);
     observe(MessageEvent.DELIVERED, offset, consumer.id, attempts);
@@ -133,6 +135,13 @@ final class InFlightWindow {
     changes.finished(offset);
     finishes++;
     return true;
+  }
+
+  /** Ends a delivery with a FIN that may not mean success. The caller decides what follows. */
+  void giveUp(long offset) {
+    int slot = messages.find(offset);
+    released(
+        offset, messages.slots(slot), UnfinishedMessages.index(slot), DeadLetterReason.GAVE_UP);
   }
 
   boolean requeue(
@@ -316,6 +325,7 @@ final class InFlightWindow {
     return switch (reason) {
       case TIMED_OUT -> MessageEvent.TIMED_OUT;
       case REQUEUED -> MessageEvent.REQUEUED;
+      case GAVE_UP -> MessageEvent.FINISHED;
       case LEFT, NOT_FINISHED -> MessageEvent.CLIENT_LEFT;
     };
   }

@@ -13,6 +13,9 @@ import java.time.Duration;
 public record Limits(
     int maxDeferred, long maxMsgTimeoutMillis, long maxReqTimeoutMillis, Parking parking) {
 
+  /** By default, go-nsq and pynsq give up on a message after this many attempts. */
+  public static final int CLIENT_ATTEMPTS = 5;
+
   /**
    * Limits how many messages published as deferred are kept in memory. The rest are parked, which
    * means that they stay in the log; see {@link ParkedMessages}.

@@ -306,7 +306,9 @@ public final class PendingDeadLetters {
     for (int left = queue.size(); left > 0; left--) {
       long offset = queue.removeFirst();
       int slot = messages.find(offset);
-      if (wasBlocked(slot) || isExhausted(messages.failures(slot))) {
+      if (wasBlocked(slot)
+          || isExhausted(messages.failures(slot))
+          || reason(offset) == DeadLetterReason.GAVE_UP) {
         queue.addLast(offset);
       } else {
         unspent[count++] = offset;

@@ -78,11 +78,10 @@ public final class ChannelView {
     if (isUnknown && offset < channel.startOffset()) {
       return new ChannelTrace(name, State.BEFORE_START, 0, "", "", "", 0, 0, List.of());
     }
-    int attempts = ending.outcome() == Outcome.GAVE_UP ? ChannelAccess.GIVE_UP_ATTEMPT : 0;
     return new ChannelTrace(
         name,
         State.FINISHED,
-        attempts,
+        0,
         "",
         "",
         "",

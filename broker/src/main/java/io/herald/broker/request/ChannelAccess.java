@@ -16,9 +16,6 @@ import java.util.function.Consumer;
 
 /** Gives a request access to a channel in one partition. Use it only in the channel's actor. */
 public interface ChannelAccess {
-  /** The attempt at which go-nsq and pynsq discard a message by default; see {@link #gaveUp}. */
-  int GIVE_UP_ATTEMPT = 6;
-
   /** The state of every message; read-only here. */
   ChannelLedger ledger();
 

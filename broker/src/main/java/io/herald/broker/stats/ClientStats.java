@@ -8,6 +8,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
@@ -27,6 +28,7 @@ public final class ClientStats extends PartitionedCounts {
   private volatile ClientAuth auth = ClientAuth.NONE;
   private volatile SessionPhase phase = SessionPhase.CONNECTED;
   private volatile Transport transport = Transport.PLAIN;
+  private final AtomicInteger handledAttempt = new AtomicInteger();
 
   /** The channel that a client consumes. */
   public record Consumed(TopicName topic, ChannelName channel) {}
@@ -52,6 +54,15 @@ public final class ClientStats extends PartitionedCounts {
 
   public void identity(ClientIdentity newIdentity) {
     identity = newIdentity;
+  }
+
+  /** The highest attempt that the client has requeued or touched, as far as this node knows. */
+  public int handledAttempt() {
+    return handledAttempt.get();
+  }
+
+  public void handled(int attempt) {
+    handledAttempt.accumulateAndGet(attempt, Math::max);
   }
 
   public ClientAuth auth() {

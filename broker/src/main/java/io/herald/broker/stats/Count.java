@@ -33,10 +33,7 @@ public enum Count {
   DEAD_LETTERED("dead_lettered_count"),
   /** Messages that expired before delivery. Counts from the channel's creation. */
   EXPIRED("expired_count"),
-  /**
-   * Messages that a consumer probably discarded unprocessed. By default, its client library gives
-   * up and sends FIN at a certain attempt count, and these messages were finished at that count.
-   */
+  /** FINs with which a client library may have given up at its own attempt limit. */
   GAVE_UP("gave_up_count"),
   /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */
   GAVE_UP_AT("gave_up_timestamp"),

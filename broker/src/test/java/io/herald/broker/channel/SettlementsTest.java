@@ -12,21 +12,26 @@ import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Limits;
+import io.herald.broker.delivery.Outcomes;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
+import io.herald.config.ChannelSettings;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class SettlementsTest {
   private static final long ID = 7;
@@ -48,8 +53,8 @@ class SettlementsTest {
     }
 
     @Override
-    public void gaveUp(long offset, Subscriber consumer) {
-      events.add("gave up " + offset);
+    public void gaveUp(long offset, Subscriber consumer, GiveUps.Fate fate) {
+      events.add(fate + " " + offset);
     }
 
     @Override
@@ -96,8 +101,64 @@ class SettlementsTest {
     assertThat(outboxes.isAnyInterested()).isFalse();
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "go-nsq/1.1.0, 5, false", "go-nsq/1.1.0, 6, true", "pynsq/0.9.1, 6, true", "billing/1, 6, true",
+    "'', 6, true", "nsqjs/0.13.0, 6, false", "herald-client, 6, false", "go-nsq/1.1.0, 7, false",
+    "go-nsq/1.1.0, 10, false", "go-nsq/1.1.0, 11, true", "go-nsq/1.1.0, 21, true"
+  })
+  void aFinishThatMayMeanGivingUpIsADeadLetter(String userAgent, int attempt, boolean isDead) {
+    deliverOne(userAgent, false);
+    requeueUntil(attempt);
+    assertThat(apply(Settlement.FINISH, 0)).isEmpty();
+    ledger.limitAttempts(100); // a changed setting does not bring it back
+    assertThat(ledger.hasDeadLetters()).isEqualTo(isDead);
+    assertThat(ledger.ackFloor()).as("finished only once it is stored").isEqualTo(isDead ? 0 : 1);
+    assertThat(events).containsExactly(isDead ? "DEAD_LETTERED 0" : "finished 0");
+  }
+
+  @Test
+  void aClientThatTouchesAMessageIsHandlingIt() {
+    deliverOne(false);
+    requeueUntil(6);
+    apply(Settlement.TOUCH, 0);
+    apply(Settlement.FINISH, 0);
+    assertThat(events).containsExactly("finished 0");
+  }
+
+  @Test
+  void withoutPermissionAMessageThatWasGivenUpStartsAgain() {
+    deliverOne(true);
+    requeueUntil(6);
+    assertThat(apply(Settlement.FINISH, 0)).isEmpty();
+    assertThat(ledger.deferredCount()).isOne();
+    assertThat(ledger.view().at(0).attempts()).isZero();
+  }
+
+  @Test
+  void anEphemeralChannelCreatesNoDeadLetterTopic() {
+    settlements.configure(new ChannelName("tail#ephemeral"), ChannelSettings.DEFAULTS);
+    deliverOne(false);
+    requeueUntil(6);
+    apply(Settlement.FINISH, 0);
+    assertThat(ledger.view().ending(0).outcome()).isEqualTo(Outcomes.Outcome.GAVE_UP);
+    assertThat(ledger.ackFloor()).isOne();
+  }
+
+  private void requeueUntil(int attempt) {
+    while (ledger.attempts(ID, 0) < attempt) {
+      apply(Settlement.REQUEUE, 0);
+      ledger.redeliver(ledger.takeRedeliveries(1, false, NOW)[0], NOW, NOW, (to, at, n) -> {});
+    }
+  }
+
   private void deliverOne(boolean isDeadLetterDenied) {
-    var stats = new ClientStats("h:1", ClientIdentity.unknown("h"), Instant.EPOCH);
+    deliverOne("", isDeadLetterDenied);
+  }
+
+  private void deliverOne(String userAgent, boolean isDeadLetterDenied) {
+    var identity = new ClientIdentity("h", "h", userAgent, 0, "", "");
+    var stats = new ClientStats("h:1", identity, Instant.EPOCH);
     outboxes.add(
         new Subscriber(
             ID,

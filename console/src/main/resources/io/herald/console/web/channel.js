@@ -10,9 +10,9 @@ import {settings} from './settings.js';
 
 const TABS = {
   '': 'Consumers', nodes: 'Nodes', ready: 'Waiting', inflight: 'In flight', deferred: 'Deferred', keys: 'Keys',
-  dead: 'Dead letters', gave_up: 'Discarded', replay: 'Replay', settings: 'Settings'
+  dead: 'Dead letters', replay: 'Replay', settings: 'Settings'
 };
-const PEEKS = ['ready', 'inflight', 'deferred', 'gave_up'];
+const PEEKS = ['ready', 'inflight', 'deferred'];
 const mayOpen = (page, tab) => page.me.may_read || ![...PEEKS, 'keys', 'dead'].includes(tab);
 /** How far a peek reaches into a partition. */
 const PEEKED_MAX = 100000;
@@ -57,7 +57,6 @@ export function draw(page, data) {
     <nav class="tabs">${Object.entries(TABS)
       .filter(([each]) => mayOpen(page, each))
       .filter(([each]) => page.me.may_change || each !== 'replay')
-      .filter(([each]) => each !== 'gave_up' || channel.gave_up > 0 || tab === each)
       .filter(([each]) => each !== 'keys' || channel.order_by || tab === each)
       .filter(([each]) => !isNsqdOnly(data) || each === '' || each === 'nodes')
       .map(([each, label]) => html`<a href=${`topics/${path(topic, name)}${each && `?tab=${each}`}`}
@@ -132,15 +131,11 @@ function peek(page, data, state) {
   const more = message => state === 'deferred' && page.me.may_change
     ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel delivery</button>` : nothing;
   return html`
-    ${state === 'gave_up' ? html`<p class="soft">go-nsq or pynsq finished these messages at their sixth attempt, probably without processing them.
-      To stop this, set MaxAttempts (go-nsq) or max_tries (pynsq) to 0, and set max-attempts in this channel's settings.
-      To recover them, publish them again or replay the channel. The latest 100 per partition are listed, until it restarts or moves.</p>` : nothing}
     ${filterForm(page)}
     ${trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing}
     ${listed ? part(page, state, filter, listed) : nothing}
     ${list.length ? messages(page, topic, list, {more, where: state === 'ready' && data.channel.order_by ? ORDERED : WHERE[state]}) : !listed || listed.skip || query(filter) ? nothing : html`<p class="soft">${{
-      ready: 'No messages are waiting.', inflight: 'No messages are in flight.', deferred: 'No messages are deferred.',
-      gave_up: 'No such messages are stored.'}[state]}</p>`}`;
+      ready: 'No messages are waiting.', inflight: 'No messages are in flight.', deferred: 'No messages are deferred.'}[state]}</p>`}`;
 }
 
 /** The position in a long list, with pagination links. */

@@ -24,13 +24,13 @@ public record ChannelWarning(
   /** How many channels with the same problem are named; the rest are only counted. */
   private static final int NAMED_MAX = 5;
 
-  /** How long a channel is reported after a client last discarded one of its messages. */
+  /** How long a channel is reported after a client last gave up on one of its messages. */
   private static final Duration GAVE_UP_SHOWN = Duration.ofDays(1);
 
   /** What a warning is about. */
   public enum Kind {
-    /** Clients have discarded messages at their own attempt limit. */
-    DISCARDED,
+    /** Clients may have given up on messages at their own attempt limit. */
+    GAVE_UP,
     /** The topic was full. */
     DROPPED,
     /** The channel is about to be deleted. */
@@ -78,7 +78,7 @@ public record ChannelWarning(
     String name = state.topic() + "/" + state.channel();
     long gaveUp = state.value(Count.GAVE_UP);
     if (gaveUp > 0 && time(state, Count.GAVE_UP_AT).plus(GAVE_UP_SHOWN).isAfter(now)) {
-      all.add(loss(state, Kind.DISCARDED, discarded(state.topic(), state.channel(), gaveUp)));
+      all.add(loss(state, Kind.GAVE_UP, gaveUp(state.topic(), state.channel(), gaveUp)));
     }
     long dropped = state.value(Count.DROPPED);
     if (dropped > 0) {
@@ -95,20 +95,17 @@ public record ChannelWarning(
   }
 
   private static ChannelWarning loss(ChannelState state, Kind kind, String text) {
-    return new ChannelWarning(
-        state.topic(), state.channel(), kind, Optional.empty(), kind == Kind.DISCARDED, text);
+    return new ChannelWarning(state.topic(), state.channel(), kind, Optional.empty(), false, text);
   }
 
   private static Instant time(ChannelState state, Count count) {
     return Instant.ofEpochSecond(0, state.value(count));
   }
 
-  /** Says that clients have probably discarded messages, how to prevent it and how to list them. */
-  public static String discarded(String topic, String channel, long count) {
-    return ("Consumers of %1$s/%2$s have probably discarded %3$s after five attempts. Set"
-            + " MaxAttempts (go-nsq) or max_tries (pynsq) to 0, and set the channel's"
-            + " max-attempts. List the latest ones with: herald channel peek %1$s %2$s"
-            + " --state=gave_up")
+  /** Says that clients may have given up on messages, and where those are. */
+  public static String gaveUp(String topic, String channel, long count) {
+    return ("Consumers of %1$s/%2$s may have given up on %3$s at their own attempt limit. List the"
+            + " dead letters with: herald dead-letters %1$s %2$s")
         .formatted(topic, channel, count(count, "message"));
   }
 

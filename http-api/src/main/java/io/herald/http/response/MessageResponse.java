@@ -248,7 +248,7 @@ public record MessageResponse(
     private static String explain(String state) {
       return switch (state) {
         case "gave_up" ->
-            "The client finished it at its sixth attempt, and has probably discarded it unprocessed.";
+            "The client may have given up on it, and an ephemeral channel keeps no dead letter.";
         case "canceled" -> "It was canceled while it was deferred.";
         case "filtered" -> "No consumer's filter or sample rate selected it.";
         case "emptied" -> "It was discarded unfinished when the channel was emptied.";

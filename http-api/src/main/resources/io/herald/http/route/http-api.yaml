@@ -605,7 +605,7 @@ nsqd:
     description: The filters `id` and `reason` require `state=dead`. A filtered page can be empty although more follow.
     query:
       <<: *channel
-      state?: enum(ready,inflight,deferred,waiting_for_key,blocked,dead,gave_up)=ready The messages to list; `ready` includes `waiting_for_key` and `blocked`, and `gave_up` lists the latest ones that clients discarded at their own attempt limit.
+      state?: enum(ready,inflight,deferred,waiting_for_key,blocked,dead,gave_up)=ready The messages to list; `ready` includes `waiting_for_key` and `blocked`, and `gave_up` lists the latest ones on which clients may have given up, since the partition was last loaded.
       limit?: 1..1000=10 The maximum number of messages.
       skip?: string The `next` field of the previous page.
       <<: [*body, *deadLetters, *content]
@@ -1522,7 +1522,7 @@ schemas:
       global_msg_count?: int64
       requeue_count: int64
       timeout_count: int64
-      gave_up_count: int64 Messages that a client probably finished only because it reached the client's attempt limit.
+      gave_up_count: int64 Messages on which a client may have given up at its own attempt limit. They become dead letters.
       gave_up_timestamp?: int64 When that last happened, in nanoseconds since 1970.
       client_count: integer
       clients: ClientStats[]|null Null with `include_clients=false`.

@@ -196,25 +196,23 @@ abstract class DeadLetterScenario extends ClientScenario {
   }
 
   @Test
-  void messagesThatAStockClientGivesUpOnAreCountedAndListed() throws Exception {
-    try (NsqConnection other = consumer(topic)) {
-      finishAt(6, other);
-      awaitChannel("c", "/finish_count", 1);
-    }
-    awaitChannel("c", "/client_count", 0);
+  void aMessageThatAStockClientGivesUpOnBecomesADeadLetter() throws Exception {
     try (NsqConnection stock = broker.connect()) {
-      stock.identify("{\"user_agent\":\"nsq_to_http/1.3.0 go-nsq/1.1.0\"}");
+      stock.identify("{\"user_agent\":\"billing/1.0\"}");
       stock.sub(topic, "c");
       stock.rdy(1);
       finishAt(5, stock);
-      String discarded = finishAt(6, stock);
+      String givenUp = finishAt(6, stock);
       finishAt(7, stock); // shows that the limit is not the default
       finishAt(6, stock);
-      assertThat(awaitChannel("c", "/finish_count", 5).path("gave_up_count").asInt()).isOne();
-      JsonNode listed =
-          broker.http().get("/channel/peek?channel=c&state=gave_up&topic=" + topic).json();
-      assertThat(listed.findValuesAsText("id")).containsExactly(discarded);
-      assertThat(listed.findValuesAsText("attempts")).containsExactly("6");
+      awaitChannel("c", "/finish_count", 3);
+      assertThat(awaitChannel("c", "/dead_lettered_count", 1).path("gave_up_count").asInt())
+          .isOne();
+      String peek = "/channel/peek?channel=c&topic=" + topic + "&state=";
+      assertThat(broker.http().get(peek + "gave_up").json().findValuesAsText("id"))
+          .containsExactly(givenUp);
+      assertThat(broker.http().get(peek + "dead").json().toString())
+          .contains(givenUp, "client may have given up");
     }
   }
 
