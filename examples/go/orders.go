@@ -99,7 +99,7 @@ func (p *Publisher) Stop() {
 // Delivery is at least once, so charge must be idempotent.
 func (c Cluster) Consume(ctx context.Context, charge func(order Order, tenant string) error) error {
 	config := nsq.NewConfig()
-	config.MaxAttempts = 0                       // otherwise go-nsq discards a message after five attempts
+	config.MaxAttempts = 0                       // leaves the limit to the channel's max-attempts
 	config.LookupdPollInterval = 2 * time.Second // how soon it finds the new leader after a failover
 	config.MaxInFlight = 10
 	consumer, err := nsq.NewConsumer("orders-go", "billing", config)

@@ -186,6 +186,14 @@ public sealed interface ConnectionMessage {
   /** The partition now has messages waiting because no consumer has capacity. */
   record MoreWaits(int partition) implements ChannelMessage {}
 
+  /**
+   * A partition wants to retry messages alone. The connection stops and drains its other
+   * partitions, and then replies with {@link Settlement#ALONE}. Needs data format 6 between nodes.
+   *
+   * @param reservation identifies this request; 0 ends the previous one
+   */
+  record Reserve(int partition, long reservation) implements ChannelMessage {}
+
   /** The client's administrative command, such as creating a topic, has been applied. */
   enum Administered implements Message {
     INSTANCE

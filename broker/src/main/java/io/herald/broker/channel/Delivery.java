@@ -24,6 +24,7 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.Obstacle;
 import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
@@ -84,6 +85,7 @@ final class Delivery {
   private final ExpiryClock expiry = new ExpiryClock();
   private final ConsumerFilters filters = new ConsumerFilters();
   private final WorkSlice work;
+  private final FormatInUse format;
 
   private long filtersApplied;
   private long filteredSinceMillis;
@@ -127,6 +129,7 @@ final class Delivery {
     this.reportedDead = ledger.deadLetteredCount();
     this.reportedExpired = ledger.expiredCount();
     this.work = context.work();
+    this.format = FormatInUse.of(context.actor().getSystem());
     ledger.yieldWhen(work::isOver);
     this.restores = context.spec().restores();
     this.replayedTo = replayedTo;
@@ -430,6 +433,8 @@ final class Delivery {
     if (ledger.limitConsumers(now)) {
       publishConsumerStats();
     }
+    ledger.isolateSuspects(batches.hasUnread() && !batches.isStalled(), now);
+    outboxes.announceReservation(format);
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
@@ -538,7 +543,7 @@ final class Delivery {
   /** Whether a message could be delivered now if a consumer were ready. */
   private boolean isAnyDeliverable() {
     return isAnyUnchecked()
-        || ledger.readyCount() > 0
+        || ledger.readyCount() > ledger.isolation().waitingCount()
         || ledger.parked().isAnyDeliverable(NodeClock.millis());
   }
 

@@ -8,15 +8,18 @@ import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.Deliver;
 import io.herald.broker.api.ConnectionMessage.MoreWaits;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.Reserve;
 import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Isolation;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.SendWindow;
+import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.Headers;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -26,6 +29,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
+import java.util.function.Supplier;
 
 /**
  * Tracks the consumers of a channel in one partition, and sends them their messages and the replies
@@ -43,6 +47,9 @@ final class Outboxes {
 
   /** Consumers that were told that no messages are waiting. They are notified when that changes. */
   private final Set<Outbox> listening = new LinkedHashSet<>();
+
+  private Outbox reserved; // the consumer that was asked to take messages alone; null if none
+  private long reservation = Isolation.NONE;
 
   Outboxes(int partition, ChannelLedger ledger, DeliveryMemory memory) {
     this.memory = memory;
@@ -67,6 +74,7 @@ final class Outboxes {
     gone.release();
     asking.removeIf(gone::equals);
     listening.remove(gone);
+    reserved = gone.equals(reserved) ? null : reserved;
     return gone.consumer;
   }
 
@@ -131,6 +139,29 @@ final class Outboxes {
     outbox.messages.onReceived();
     outbox.written(writtenBytes);
     ledger.outputFull(outbox.id, outbox.isOverfull());
+  }
+
+  /**
+   * Tells the consumers concerned if the ledger has reserved or released one.
+   *
+   * @param format a node that predates {@link Reserve} cannot drain its other partitions
+   */
+  void announceReservation(Supplier<DataFormat> format) {
+    Isolation isolation = ledger.isolation();
+    if (isolation.reservation() == reservation) {
+      return;
+    }
+    if (reserved != null) {
+      reserved.tell(new Reserve(partition, Isolation.NONE));
+    }
+    reservation = isolation.reservation();
+    reserved = reservation == Isolation.NONE ? null : outboxes.get(isolation.consumer());
+    if (reserved != null && (reserved.isLocal || format.get().isAtLeast(DataFormat.V6))) {
+      reserved.tell(new Reserve(partition, reservation));
+    } else {
+      reserved = null;
+      isolation.confirm(reservation);
+    }
   }
 
   /** Queues this consumer for a reply from the next {@link #confirmReadyCounts}. */

@@ -135,6 +135,7 @@ final class Settlements {
           notInFlight(consumer, kind, offset, failures);
         }
       }
+      case Settlement.ALONE -> ledger.isolation().confirm(argument);
       default -> {
         if (argument == Settlement.ELSEWHERE) {
           ledger.readyElsewhere(consumer);

@@ -16,6 +16,7 @@ import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.ConnectionMessage.MoreWaits;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.Reserve;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.api.HeaderFilter;
@@ -194,7 +195,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final long id;
   private final int partitions;
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
-  private final ReadyShares shares = new ReadyShares(this::share); // used while RECEIVING
+  private final ReadyShares shares = new ReadyShares(new Shares()); // used while RECEIVING
   private final List<Received> messages = new ArrayList<>();
   private final ConnectionMemory unforeseen; // memory for extra partitions found later
   private long messageBytes;
@@ -337,6 +338,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       onReadySet(set);
     } else if (message instanceof MoreWaits more) {
       shares.moreWaits(more.partition());
+    } else if (message instanceof Reserve reserve) {
+      shares.reserve(reserve.partition(), reserve.reservation());
     } else if (message instanceof ChannelMoved moved) {
       links.remove(moved.partition()); // the next leader redelivers the in-flight messages
       shares.leave(moved.partition());
@@ -430,7 +433,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     count();
     links.values().stream()
         .filter(link -> link.unreportedBytes >= Subscriber.WRITTEN_BYTES_PER_REPORT)
-        .forEach(link -> ready(link, 0, false));
+        .forEach(link -> sendReady(link, 0, false));
   }
 
   private void onTimer(Timer timer) {
@@ -438,7 +441,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       shares.tick();
       requestMessages(true);
     } else if (timer == Timer.CHECK) {
-      links.values().forEach(link -> ready(link, 0, true));
+      links.values().forEach(link -> sendReady(link, 0, true));
     } else if (phase == Phase.RECEIVING) {
       close();
     } else {
@@ -478,19 +481,33 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     phase = Phase.CLOSING;
     timers.cancel(Timer.TURN);
     timers.startSingleTimer(Timer.TOO_LATE, CLOSE_TIMEOUT);
-    links.values().forEach(link -> ready(link, 0, true));
+    links.values().forEach(link -> sendReady(link, 0, true));
   }
 
-  private void share(int partition, int count, boolean toBeAnswered) {
-    if (phase == Phase.RECEIVING) {
-      ready(links.get(partition), count == 0 ? Settlement.ELSEWHERE : count, toBeAnswered);
+  private final class Shares implements ReadyShares.Output {
+    @Override
+    public void ready(int partition, int count, boolean toBeAnswered) {
+      if (phase == Phase.RECEIVING) {
+        sendReady(links.get(partition), count == 0 ? Settlement.ELSEWHERE : count, toBeAnswered);
+      }
+    }
+
+    @Override
+    public void alone(int partition, long reservation) {
+      if (phase == Phase.RECEIVING && messages.isEmpty()) {
+        send(links.get(partition), Settlement.ALONE, reservation);
+      }
     }
   }
 
-  private void ready(Link link, int count, boolean toBeAnswered) {
+  private void sendReady(Link link, int count, boolean toBeAnswered) {
     link.unanswered += toBeAnswered ? 1 : 0;
+    send(link, toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY, count);
+  }
+
+  private void send(Link link, byte kind, long argument) {
     Settlement settlement = new Settlement();
-    settlement.add(toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY, 0, count);
+    settlement.add(kind, 0, argument);
     long written = hasResponded ? link.unreportedBytes : 0;
     link.unreportedBytes -= written;
     link.channel.tell(new ChannelProtocol.Settle(id, settlement, written));

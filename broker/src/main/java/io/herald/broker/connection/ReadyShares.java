@@ -1,5 +1,6 @@
 package io.herald.broker.connection;
 
+import io.herald.broker.delivery.Isolation;
 import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,6 +32,9 @@ import java.util.List;
  * <p>The overflow partition has low priority. While other partitions have messages waiting, it gets
  * only its {@link OverflowShare}. Otherwise, it is a partition like any other.
  *
+ * <p>A partition that has reserved the connection ({@link Reservations}) gets the whole ready
+ * count.
+ *
  * <p>This class has no clock; the caller invokes {@link #tick} every 100 ms. Not thread-safe.
  */
 public final class ReadyShares {
@@ -45,6 +49,7 @@ public final class ReadyShares {
   private final Output output;
   private final List<Share> shares = new ArrayList<>(); // the overflow is last
   private final OverflowShare guaranteed = new OverflowShare();
+  private final Reservations reservations = new Reservations();
   private Share overflow; // null if there is none
   private boolean isOneRequest;
   private boolean isUneven; // shares currently favor the busy partitions
@@ -53,10 +58,12 @@ public final class ReadyShares {
   private int readyCount;
   private int first; // index of the partition served first if RDY is too low for all
 
-  @FunctionalInterface
   public interface Output {
     /** Sends a ready count to a partition. If a reply is requested, {@link #readySet} follows. */
     void ready(int partition, int count, boolean toBeAnswered);
+
+    /** Tells a partition that no other one has or will get messages in flight. */
+    void alone(int partition, long reservation);
   }
 
   private static final class Share {
@@ -121,6 +128,7 @@ public final class ReadyShares {
     Share gone = find(partition);
     if (gone != null) {
       shares.remove(gone);
+      reservations.set(partition, Isolation.NONE);
       overflow = gone.equals(overflow) ? null : overflow;
       first = 0;
       rebalance();
@@ -224,6 +232,7 @@ public final class ReadyShares {
       rebalance();
     } else {
       apply(); // the next tick evens out RDY; doing so now would make it oscillate
+      confirmIfAlone();
     }
   }
 
@@ -239,8 +248,27 @@ public final class ReadyShares {
     }
   }
 
+  /** Starts or ends a partition's exclusive use of the connection. */
+  public void reserve(int partition, long reservation) {
+    if (find(partition) != null) {
+      reservations.set(partition, reservation);
+      rebalance();
+    }
+  }
+
+  private void confirmIfAlone() {
+    if (reservations.awaitsConfirmation()) {
+      int holder = reservations.holder();
+      if (shares.stream().allMatch(share -> share.partition == holder || share.bound == 0)) {
+        output.alone(holder, reservations.confirm());
+      }
+    }
+  }
+
   public boolean needsTick() {
-    return !isSingle() && readyCount > 0 && (isUneven || isShort());
+    return !isSingle()
+        && readyCount > 0
+        && (isUneven || isShort() || reservations.awaitsConfirmation());
   }
 
   private boolean isShort() {
@@ -332,6 +360,17 @@ public final class ReadyShares {
 
   /** Recomputes each partition's part of the ready count, and sends the changes to the channels. */
   private void rebalance() {
+    if (reservations.isEmpty()) {
+      divide();
+    } else {
+      int holder = reservations.holder();
+      shares.forEach(share -> share.target = share.partition == holder ? readyCount : 0);
+    }
+    apply();
+    confirmIfAlone();
+  }
+
+  private void divide() {
     int count = shares.size();
     int rest = readyCount;
     if (overflow != null && hasNormalBacklog()) {
@@ -350,7 +389,6 @@ public final class ReadyShares {
     for (int n = 0; n < count; n++) {
       at(n).target += rest / count + (n < rest % count ? 1 : 0);
     }
-    apply();
   }
 
   /**

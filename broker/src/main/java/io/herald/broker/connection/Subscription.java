@@ -9,6 +9,7 @@ import io.herald.broker.api.ConnectionMessage.Deliver;
 import io.herald.broker.api.ConnectionMessage.Failure;
 import io.herald.broker.api.ConnectionMessage.MoreWaits;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.Reserve;
 import io.herald.broker.api.ConnectionMessage.SettleFailed;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
@@ -87,7 +88,7 @@ public final class Subscription {
   private final Subscriber consumer;
   private final OutboundQueue outbound;
   private final Consumer<ActorRef<?>> watch;
-  private final ReadyShares shares = new ReadyShares(this::ready);
+  private final ReadyShares shares = new ReadyShares(new Shares());
   private final Deque<Run> unwritten = new ArrayDeque<>();
   private Link[] links = new Link[2]; // see indexOf
   private int linkCount;
@@ -210,6 +211,8 @@ public final class Subscription {
       shares.readySet(set.partition(), set.inFlight(), set.moreWaits());
     } else if (message instanceof MoreWaits more) {
       shares.moreWaits(more.partition());
+    } else if (message instanceof Reserve reserve) {
+      shares.reserve(reserve.partition(), reserve.reservation());
     } else if (message instanceof ChannelMoved moved) {
       moved(moved.partition(), moved.channel());
     } else {
@@ -412,14 +415,22 @@ public final class Subscription {
     nextReadyCount = 0;
   }
 
-  private void ready(int partition, int count, boolean toBeAnswered) {
-    byte kind = toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY;
-    Link link = link(partition);
-    add(link, kind, 0, count == 0 && shares.isReady() ? Settlement.ELSEWHERE : count, "");
-    if (toBeAnswered) {
-      link.requestedBytes.addLast(link.unrequestedBytes);
-      unrequestedBytes -= link.unrequestedBytes;
-      link.unrequestedBytes = 0;
+  private final class Shares implements ReadyShares.Output {
+    @Override
+    public void alone(int partition, long reservation) {
+      add(link(partition), Settlement.ALONE, 0, reservation, "");
+    }
+
+    @Override
+    public void ready(int partition, int count, boolean toBeAnswered) {
+      byte kind = toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY;
+      Link link = link(partition);
+      add(link, kind, 0, count == 0 && shares.isReady() ? Settlement.ELSEWHERE : count, "");
+      if (toBeAnswered) {
+        link.requestedBytes.addLast(link.unrequestedBytes);
+        unrequestedBytes -= link.unrequestedBytes;
+        link.unrequestedBytes = 0;
+      }
     }
   }
 

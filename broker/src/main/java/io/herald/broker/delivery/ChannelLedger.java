@@ -86,6 +86,7 @@ public final class ChannelLedger {
   final PendingDeadLetters deadLetters;
   final ParkedMessages parked;
   final KeyOrder order;
+  private final Isolation isolation;
   private final SortedSet<Long> cancelledUnread;
   private final Counters recoveredCounters;
   private OffsetRanges lost = OffsetRanges.EMPTY;
@@ -104,6 +105,7 @@ public final class ChannelLedger {
     deadLetters = new PendingDeadLetters(messages, changes, offset -> order().blocks(offset));
     dispatcher = new Dispatcher(random.nextLong());
     redeliveries = new Redeliveries(messages, deadLetters, dispatcher);
+    isolation = new Isolation(messages, redeliveries, dispatcher);
     order = new KeyOrder(this, rule);
     window = new InFlightWindow(this);
     parked = new ParkedMessages(this, recovered.parked());
@@ -168,6 +170,7 @@ public final class ChannelLedger {
     }
     int inFlight = gone.inFlight;
     window.releaseAll(gone, reason);
+    isolation.consumerLeft(gone);
     dispatcher.remove(gone);
     deadLetters.consumerLeft(consumer);
     return inFlight;
@@ -234,6 +237,21 @@ public final class ChannelLedger {
   public long scheduleLimits(boolean hasUnread) {
     boolean isAnyWaiting = readyCount() > 0 || (hasUnread && !order.stopsReading());
     return dispatcher.slow.roundEnded(isAnyWaiting && !isPaused());
+  }
+
+  /**
+   * Reserves a consumer for the messages that must be retried alone, or releases it. Call this
+   * before delivering, and then tell the consumer if the {@link #isolation} has changed.
+   */
+  public void isolateSuspects(boolean hasUnread, long nowMillis) {
+    if (isolation.reservation() != Isolation.NONE || isolation.waitingCount() > 0) {
+      boolean isNewWaiting = hasUnread && !order.stopsReading();
+      isolation.revise(nowMillis, isPaused(), isNewWaiting || redeliveries.isOtherQueued());
+    }
+  }
+
+  public Isolation isolation() {
+    return isolation;
   }
 
   /** Whether a consumer is much slower than another, or has not responded since a timeout. */
@@ -382,7 +400,10 @@ public final class ChannelLedger {
   public long[] takeRedeliveries(int max, boolean newMessagesWait, long nowMillis) {
     redeliveries.promoteDue(nowMillis);
     boolean newWait = newMessagesWait && !order.stopsReading();
-    if (dispatcher.isFiltering()) {
+    long[] suspect = max > 0 && !window.isClosed() ? isolation.take() : Redeliveries.NOTHING;
+    if (suspect.length > 0) {
+      return suspect;
+    } else if (dispatcher.isFiltering()) {
       return capacity() > 0
           ? redeliveries.takeFiltered(max, newWait, nowMillis)
           : Redeliveries.NOTHING;
@@ -453,7 +474,9 @@ public final class ChannelLedger {
       return Redelivery.SPENT;
     }
 
-    return assign(offset, slot, isFirstDelivery, nowMillis, sink);
+    Redelivery outcome = assign(offset, slot, isFirstDelivery, nowMillis, sink);
+    isolation.fetchEnded(offset);
+    return outcome;
   }
 
   private Redelivery assign(
@@ -466,9 +489,18 @@ public final class ChannelLedger {
       return Redelivery.UNWANTED;
     }
     dispatcher.slow.timeIs(nowMillis);
-    ConsumerShare consumer =
-        window.isClosed() ? null : dispatcher.pick(offset, isFirstDelivery, wanted);
-    if (consumer == null && (!dispatcher.isFiltering() || window.isClosed())) {
+    boolean isSuspect = redeliveries.isSuspect(slot);
+    ConsumerShare consumer = null;
+    if (!window.isClosed()) {
+      consumer =
+          isSuspect
+              ? isolation.pick(offset, wanted)
+              : dispatcher.pick(offset, isFirstDelivery, wanted);
+    }
+    if (consumer == null && isSuspect) {
+      redeliveries.putAsideSuspect(offset, slot, wanted);
+      return Redelivery.PUT_ASIDE;
+    } else if (consumer == null && (!dispatcher.isFiltering() || window.isClosed())) {
       redeliveries.putBack(offset, slot);
       return Redelivery.PUT_BACK;
     } else if (consumer == null) {
@@ -487,6 +519,7 @@ public final class ChannelLedger {
   public void unreadable(long offset) {
     if (messages.state(messages.find(offset)) == FETCHING) {
       redeliveries.unreadable.addLast(offset);
+      isolation.fetchEnded(offset);
     }
   }
 
@@ -731,7 +764,7 @@ public final class ChannelLedger {
       return 0;
     }
     long due = Math.min(redeliveries.deferred.nextDueMillis(), parked.nextWakeMillis(isPaused()));
-    return Math.min(window.nextWakeMillis(), due);
+    return Math.min(Math.min(window.nextWakeMillis(), isolation.nextWakeMillis()), due);
   }
 
   // ---- empty, seek and flush

@@ -8,7 +8,7 @@ import java.util.function.BooleanSupplier;
 
 /**
  * Distributes messages among the consumers that have capacity, which is their unused ready count
- * unless {@link SlowConsumers} limits it.
+ * unless {@link SlowConsumers} limits it or {@link Isolation} has reserved them.
  *
  * <p>As in nsqd, consumers take turns, so a batch is divided into equal runs. The nearest consumers
  * are served first. When a message is assigned individually, a redelivery goes to the consumer that
@@ -62,6 +62,7 @@ final class Dispatcher {
     int limit = SlowConsumers.NO_LIMIT; // caps inFlight of a slow consumer
     int inFlight;
     boolean isOutputFull;
+    boolean isReserved;
 
     ConsumerShare(long id, int slot, long msgTimeoutMillis, int sampleRate, Ring ring) {
       this.id = id;
@@ -72,7 +73,7 @@ final class Dispatcher {
     }
 
     int spare() {
-      return isOutputFull ? 0 : Math.max(0, Math.min(readyCount, limit) - inFlight);
+      return isOutputFull || isReserved ? 0 : Math.max(0, Math.min(readyCount, limit) - inFlight);
     }
 
     /** Whether this slow consumer may get messages only because faster ones have no capacity. */
@@ -203,6 +204,12 @@ final class Dispatcher {
     recount(consumer, before);
   }
 
+  void reserve(ConsumerShare consumer, boolean isReserved) {
+    int before = consumer.spare();
+    consumer.isReserved = isReserved;
+    recount(consumer, before);
+  }
+
   void ready(long id, int count, boolean isReadyElsewhere) {
     ConsumerShare consumer = find(id);
     if (consumer != null) {
@@ -218,7 +225,7 @@ final class Dispatcher {
     }
   }
 
-  private void delivered(ConsumerShare consumer, int count) {
+  void delivered(ConsumerShare consumer, int count) {
     slow.inFlightChanged(consumer.client, count);
     update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.isOutputFull);
   }

@@ -100,7 +100,9 @@ final class InFlightWindow {
     int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
     long deadline = now + consumer.msgTimeoutMillis;
     int failures = messages.failures(slot);
+    byte strikes = messages.strikes(slot);
     messages.replace(slot, IN_FLIGHT, attempts, consumer.slot, deadline, now);
+    messages.strikes(slot, strikes);
     messages.slots(slot).failures[UnfinishedMessages.index(slot)] = (char) failures;
     use(1);
     highestAttempt = Math.max(highestAttempt, attempts);
@@ -314,6 +316,7 @@ final class InFlightWindow {
     }
     dispatcher.released(recipient);
     slots.time[i] = 0;
+    slots.strikes[i] = Strikes.after(slots.strikes[i], reason);
     if (reason != DeadLetterReason.NOT_FINISHED) {
       slots.failures[i] = (char) Math.min(slots.failures[i] + 1, slots.attempts[i]);
       changes.changed(offset);

@@ -12,11 +12,7 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.PendingMessages;
 import java.util.Arrays;
-import java.util.HashMap;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import java.util.function.IntUnaryOperator;
 import java.util.function.LongPredicate;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -66,6 +62,12 @@ final class Redeliveries {
   private final Dispatcher dispatcher;
   private final Line untried = new Line(); // waiting messages that were never delivered
   private final Line failed = new Line();
+
+  /**
+   * Suspects whose turn has come, and that wait for the consumer that {@link Isolation} reserves.
+   */
+  final SetAside suspects = new SetAside();
+
   final DeferredQueue deferred = new DeferredQueue();
 
   /** Messages that could not be read from the log. Their state remains FETCHING. */
@@ -107,6 +109,9 @@ final class Redeliveries {
         long due = isListed ? pending.dueMillis(next) : 0;
         next += isListed ? 1 : 0;
         messages.appendRecovered(offset, due > 0 ? DEFERRED : WAITING, attempts, failures, due);
+        if (failures > 0 && due == 0) { // only a REQ leaves a due time
+          messages.strikes(messages.find(offset), Strikes.RECOVERED);
+        }
         if (due == PendingDeadLetters.BLOCKED_DUE_MILLIS) {
           deadLetters.recoverBlocked(offset);
         } else if (due > 0) {
@@ -183,12 +188,17 @@ final class Redeliveries {
   }
 
   long heapBytes() {
-    return deferred.heapBytes() + unreadable.heapBytes() + untried.heapBytes() + failed.heapBytes();
+    return deferred.heapBytes()
+        + unreadable.heapBytes()
+        + untried.heapBytes()
+        + failed.heapBytes()
+        + suspects.heapBytes();
   }
 
   void shrink() {
     deferred.shrink();
     unreadable.shrink();
+    suspects.shrink();
     for (Line line : List.of(untried, failed)) {
       line.queue.shrink();
       line.aside.shrink();
@@ -217,18 +227,52 @@ final class Redeliveries {
     return queued() > 0 || untried.aside.isAny(filter) || failed.aside.isAny(filter);
   }
 
-  /** Re-offers all messages that were set aside, because the filters have changed. */
+  /** Re-offers all messages that were set aside, because the filters or settings have changed. */
   void reconsider() {
-    for (Line line : List.of(untried, failed)) {
-      for (long offset : line.aside.first(line.aside.size())) {
-        line.aside.remove(offset);
-        line.queue.addLast(offset);
+    untried.aside.moveTo(untried.queue);
+    suspects.moveTo(failed.queue);
+    failed.aside.moveTo(failed.queue);
+  }
+
+  boolean isSuspect(int slot) {
+    return Strikes.isSuspect(messages.strikes(slot), messages.attempts(slot), isLastAttempt(slot));
+  }
+
+  private boolean isLastAttempt(int slot) {
+    return deadLetters.isExhausted(messages.failures(slot) + 1);
+  }
+
+  /** Like {@link #putAside}, for a suspect. */
+  void putAsideSuspect(long offset, int slot, long passed) {
+    messages.state(slot, WAITING);
+    suspects.add(offset, dispatcher.isFiltering() ? passed : 1); // 1 is the bit of "no filter"
+  }
+
+  /** Takes the first suspect that passes a filter, if there is one. */
+  long[] takeSuspect(int filter) {
+    return fetching(suspects.take(1, each -> each == filter ? 1 : 0));
+  }
+
+  /** Queues the suspects again. Those that are not at risk become ordinary failed messages. */
+  void clearSuspects() {
+    suspects.moveTo(failed.queue);
+    for (long offset : failed.queue.first(failed.queue.size())) {
+      int slot = messages.find(offset);
+      if (!Strikes.isAtRisk(messages.strikes(slot), messages.attempts(slot), isLastAttempt(slot))) {
+        messages.strikes(slot, Strikes.NONE);
       }
     }
   }
 
+  /** Whether a message that is not a suspect is next in a queue. */
+  boolean isOtherQueued() {
+    return untried.queue.size() > 0
+        || (hasFailed() && !isSuspect(messages.find(failed.queue.peek())));
+  }
+
   long[] firstWaiting(int max) {
     return Stream.of(
+            suspects.first(max),
             untried.queue.first(max),
             failed.queue.first(max),
             untried.aside.first(max),
@@ -299,7 +343,7 @@ final class Redeliveries {
 
   private void removeWaiting(long offset) {
     Line line = line(offset);
-    if (!line.aside.remove(offset)) {
+    if (!line.aside.remove(offset) && !suspects.remove(offset)) {
       line.queue.remove(offset);
     }
   }
@@ -522,107 +566,9 @@ final class Redeliveries {
       line.queue.removeIf(isRemoved);
       line.aside.removeIf(isRemoved);
     }
+    suspects.removeIf(isRemoved);
     deferred.removeIf(isRemoved);
     unreadable.removeIf(isRemoved);
     untriedDeferred = LongStream.of(deferred.all()).mapToInt(this::untried).sum();
-  }
-
-  /**
-   * Waiting messages that do not match the filter of any consumer with capacity. Other messages
-   * overtake them. Each message is in one queue per filter that it passes; once it is taken from
-   * one queue, it stays in the others for a while and is skipped there.
-   */
-  private static final class SetAside {
-    /**
-     * Maximum number of messages set aside. This limits how far a channel reads ahead to find
-     * matches for its idle consumers.
-     */
-    static final int MAX = 20_000;
-
-    private static final RequeuedQueue NONE = new RequeuedQueue(); // always empty
-
-    private static final int ENTRY_BYTES = 96;
-
-    private Map<Long, Long> filters = new LinkedHashMap<>(); // bit mask of filters, by offset
-    private final Map<Integer, RequeuedQueue> queues = new HashMap<>(); // by filter
-    private int queued;
-
-    int size() {
-      return filters.size();
-    }
-
-    long heapBytes() {
-      return (long) ENTRY_BYTES * filters.size() + 2L * Long.BYTES * queued;
-    }
-
-    void shrink() {
-      if (filters.isEmpty() && !queues.isEmpty()) {
-        filters = new LinkedHashMap<>();
-        queues.clear();
-        queued = 0;
-      }
-      queues.values().forEach(RequeuedQueue::shrink);
-    }
-
-    void add(long offset, long passed) {
-      filters.put(offset, passed);
-      queue(offset, passed);
-      if (queued > MAX + Long.SIZE * filters.size()) { // most entries are stale
-        queues.clear();
-        queued = 0;
-        filters.forEach(this::queue);
-      }
-    }
-
-    private void queue(long offset, long passed) {
-      for (long left = passed; left != 0; left &= left - 1) {
-        int filter = Long.numberOfTrailingZeros(left);
-        queues.computeIfAbsent(filter, any -> new RequeuedQueue()).addLast(offset);
-        queued++;
-      }
-    }
-
-    /**
-     * Takes up to {@code max} messages in total. {@code capacity} gives the limit for each filter.
-     */
-    long[] take(int max, IntUnaryOperator capacity) {
-      long[] taken = new long[Math.min(max, filters.size())];
-      int count = 0;
-      for (Map.Entry<Integer, RequeuedQueue> each : queues.entrySet()) {
-        RequeuedQueue queue = each.getValue();
-        int left = queue.size() == 0 ? 0 : capacity.applyAsInt(each.getKey());
-        while (left > 0 && count < taken.length && queue.size() > 0) {
-          long offset = queue.removeFirst();
-          queued--;
-          if (filters.remove(offset) != null) {
-            taken[count++] = offset;
-            left--;
-          }
-        }
-      }
-      return Arrays.copyOf(taken, count);
-    }
-
-    boolean isAny(int filter) {
-      RequeuedQueue queue = queues.getOrDefault(filter, NONE);
-      while (queue.size() > 0 && !filters.containsKey(queue.peek())) {
-        var unused = queue.removeFirst();
-        queued--;
-      }
-      return queue.size() > 0;
-    }
-
-    boolean remove(long offset) {
-      return filters.remove(offset) != null;
-    }
-
-    /** Up to {@code max} offsets, in insertion order, without removing them. */
-    long[] first(int max) {
-      return filters.keySet().stream().limit(Math.max(0, max)).mapToLong(Long::longValue).toArray();
-    }
-
-    void removeIf(LongPredicate isRemoved) {
-      filters.keySet().removeIf(isRemoved::test);
-    }
   }
 }

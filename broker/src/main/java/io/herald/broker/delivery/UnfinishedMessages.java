@@ -112,7 +112,7 @@ final class UnfinishedMessages {
     slots.state[index] = newState;
   }
 
-  /** Replaces all data of an unfinished message and resets its failure count. */
+  /** Replaces all data of an unfinished message and resets its failures and strikes. */
   void replace(int slot, byte state, int attempts, int consumer, long time, long now) {
     state(slot, state);
     slots(slot).fill(index(slot), index(slot) + 1, state, attempts, consumer, time, now);
@@ -124,6 +124,14 @@ final class UnfinishedMessages {
 
   int failures(int slot) {
     return slots(slot).failures[index(slot)];
+  }
+
+  byte strikes(int slot) {
+    return slots(slot).strikes[index(slot)];
+  }
+
+  void strikes(int slot, byte count) {
+    slots(slot).strikes[index(slot)] = count;
   }
 
   void finish(int slot) {
@@ -323,11 +331,12 @@ final class UnfinishedMessages {
     static final byte WAITING_FOR_KEY = 8; // waits for an earlier message with the same key
 
     private static final int STATES = 9;
-    private static final int BYTES = 25; // per message, summed over the arrays below
+    private static final int BYTES = 26; // per message, summed over the arrays below
 
     final byte[] state; // written only by UnfinishedMessages, which updates the counts
     final char[] attempts; // number of deliveries
     final char[] failures; // deliveries that were requeued, timed out or abandoned
+    final byte[] strikes; // see Strikes
     final int[] consumer; // in flight: consumer index; SPENT or BLOCKED: the failure reason
     final long[] time; // in flight: the timeout deadline; else the last due time, or 0
     final long[] delivered; // start of the current delivery, or end of the last one
@@ -336,6 +345,7 @@ final class UnfinishedMessages {
       state = new byte[capacity];
       attempts = new char[capacity];
       failures = new char[capacity];
+      strikes = new byte[capacity];
       consumer = new int[capacity];
       time = new long[capacity];
       delivered = new long[capacity];
@@ -349,6 +359,7 @@ final class UnfinishedMessages {
       target.state[to] = state[from];
       target.attempts[to] = attempts[from];
       target.failures[to] = failures[from];
+      target.strikes[to] = strikes[from];
       target.consumer[to] = consumer[from];
       target.time[to] = time[from];
       target.delivered[to] = delivered[from];
@@ -359,6 +370,7 @@ final class UnfinishedMessages {
       Arrays.fill(state, from, to, newState);
       Arrays.fill(attempts, from, to, (char) attemptCount);
       Arrays.fill(failures, from, to, (char) 0);
+      Arrays.fill(strikes, from, to, Strikes.NONE);
       Arrays.fill(consumer, from, to, recipient);
       Arrays.fill(time, from, to, until);
       Arrays.fill(delivered, from, to, now);

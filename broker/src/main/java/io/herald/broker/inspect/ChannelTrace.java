@@ -1,7 +1,7 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Outcomes.Outcome;
-import io.herald.broker.request.ChannelAccess;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.persistence.timeline.TimelineEntry;
 import io.herald.protocol.name.ChannelName;
@@ -79,7 +79,7 @@ public record ChannelTrace(
     TraceEvent last = timeline.get(timeline.size() - 1);
     // The last recorded event is the outcome, unless it is a FIN at the attempt limit of common
     // client libraries. They also send that FIN when they discard a message unprocessed.
-    return last.isFinal() && !(last.isFinish() && last.attempts() == ChannelAccess.GIVE_UP_ATTEMPT)
+    return last.isFinal() && !(last.isFinish() && last.attempts() == Limits.CLIENT_ATTEMPTS + 1)
         ? last.what()
         : known.word();
   }

@@ -25,6 +25,12 @@ public final class Settlement {
   /** A RDY that the channel must confirm, so that the connection knows when it has taken effect. */
   public static final byte READY_ANSWERED = 4;
 
+  /**
+   * Confirms that the client has nothing in flight from other partitions, and gets nothing from
+   * them. Its {@link #argument} is the number of the channel's reservation.
+   */
+  public static final byte ALONE = 5;
+
   /** A RDY count that acts like 0: the client is ready, but only for other partitions. */
   public static final int ELSEWHERE = -1;
 
@@ -77,7 +83,7 @@ public final class Settlement {
     return whys.getOrDefault(n, "");
   }
 
-  /** The delay of a REQ in milliseconds or the count of a RDY; otherwise 0. */
+  /** The delay of a REQ in milliseconds, a ready count or a reservation; otherwise 0. */
   public long argument(int n) {
     return arguments == null || n >= arguments.length ? 0 : arguments[n];
   }

@@ -18,6 +18,7 @@ import io.herald.broker.api.ConnectionMessage.Deliver;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.MoreWaits;
 import io.herald.broker.api.ConnectionMessage.ReadySet;
+import io.herald.broker.api.ConnectionMessage.Reserve;
 import io.herald.broker.api.ConnectionMessage.SettleFailed;
 import io.herald.broker.api.ConnectionMessage.SubscribeFailed;
 import io.herald.broker.api.ConnectionMessage.Subscribed;
@@ -345,7 +346,8 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
       if (message instanceof Deliver
           || message instanceof SettleFailed
           || message instanceof ReadySet
-          || message instanceof MoreWaits) {
+          || message instanceof MoreWaits
+          || message instanceof Reserve) {
         messages.onReceived();
         connection.tell(message);
       } else if (message instanceof Subscribed subscribed) {

@@ -307,7 +307,7 @@ final class StreamLayouts {
     for (int n = 0; n < settlement.size(); n++) {
       byte kind = settlement.kind(n);
       out.unsigned(kind);
-      if (!isReady(kind)) {
+      if (hasOffset(kind)) {
         out.signed(settlement.offset(n) - previous);
         previous = settlement.offset(n);
       }
@@ -325,27 +325,27 @@ final class StreamLayouts {
     long previous = 0;
     for (int left = in.count(BYTES_PER_COMMAND); left > 0; left--) {
       byte kind = kind(in.unsigned());
-      long offset = isReady(kind) ? 0 : previous + in.signed();
+      long offset = hasOffset(kind) ? previous + in.signed() : 0;
       long argument = hasArgument(kind) ? in.signed() : 0;
       settlement.add(kind, offset, argument);
       settlement.because(kind == Settlement.REQUEUE ? in.text() : "");
-      previous = isReady(kind) ? previous : offset;
+      previous = hasOffset(kind) ? offset : previous;
     }
     return settlement;
   }
 
   private static byte kind(long code) {
-    if (code > Settlement.READY_ANSWERED) {
+    if (code > Settlement.ALONE) {
       throw new IllegalArgumentException("unknown command " + code);
     }
     return (byte) code;
   }
 
   private static boolean hasArgument(byte kind) {
-    return kind == Settlement.REQUEUE || isReady(kind);
+    return kind == Settlement.REQUEUE || !hasOffset(kind);
   }
 
-  private static boolean isReady(byte kind) {
-    return kind == Settlement.READY || kind == Settlement.READY_ANSWERED;
+  private static boolean hasOffset(byte kind) {
+    return kind == Settlement.FINISH || kind == Settlement.REQUEUE || kind == Settlement.TOUCH;
   }
 }

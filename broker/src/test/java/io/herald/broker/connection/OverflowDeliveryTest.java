@@ -36,10 +36,10 @@ class OverflowDeliveryTest {
   }
 
   /** A connection whose client handles messages in the order of their arrival. */
-  private static final class World {
+  private static final class World implements ReadyShares.Output {
     final Channel normal = new Channel(0);
     final Channel low = new Channel(OVERFLOW_PARTITION);
-    final ReadyShares shares = new ReadyShares(this::tell);
+    final ReadyShares shares = new ReadyShares(this);
     final Deque<Runnable> inTransit = new ArrayDeque<>();
     final Deque<Message> buffered = new ArrayDeque<>();
     final List<Running> running = new ArrayList<>();
@@ -60,7 +60,13 @@ class OverflowDeliveryTest {
       shares.ready(readyCount);
     }
 
-    private void tell(int partition, int count, boolean toBeAnswered) {
+    @Override
+    public void alone(int partition, long reservation) {
+      throw new AssertionError("no partition has reserved the connection");
+    }
+
+    @Override
+    public void ready(int partition, int count, boolean toBeAnswered) {
       Channel channel = partition == 0 ? normal : low;
       inTransit.add(
           () -> {

@@ -33,6 +33,8 @@ class ReadySharesModelTest {
     int inFlight;
     int ready;
     boolean isListening;
+    long reservation;
+    boolean isAlone;
     int atClient;
     int stale; // received by the client but timed out, so a FIN has no effect
 
@@ -62,10 +64,10 @@ class ReadySharesModelTest {
     }
   }
 
-  private static final class World {
+  private static final class World implements ReadyShares.Output {
     final SplittableRandom random;
     final List<ModelChannel> channels = new ArrayList<>();
-    final ReadyShares shares = new ReadyShares(this::tell);
+    final ReadyShares shares = new ReadyShares(this);
     int readyCount;
     int bound; // in-flight limit; exceeds readyCount after RDY was lowered
     int controls;
@@ -75,7 +77,36 @@ class ReadySharesModelTest {
       random = new SplittableRandom(seed);
     }
 
-    private void tell(int partition, int count, boolean toBeAnswered) {
+    @Override
+    public void alone(int partition, long reservation) {
+      ModelChannel holder =
+          channels.get(partition == MessageId.OVERFLOW_PARTITION ? overflowAt : partition);
+      assertThat(reservation).isEqualTo(holder.reservation);
+      holder.isAlone = true;
+    }
+
+    void reserve(int partition, long reservation) {
+      channels.get(partition).reservation = reservation;
+      channels.get(partition).isAlone = false;
+      shares.reserve(index(partition), reservation);
+    }
+
+    /** Checks that every reservation gets its turn, and ends them all. */
+    void serveReservations() {
+      for (int turns = 0; channels.stream().anyMatch(each -> each.reservation > 0); turns++) {
+        assertThat(turns).as("turns until all reservations are confirmed").isLessThan(1000);
+        exchange();
+        turn();
+        for (int partition = 0; partition < channels.size(); partition++) {
+          if (channels.get(partition).isAlone) {
+            reserve(partition, 0);
+          }
+        }
+      }
+    }
+
+    @Override
+    public void ready(int partition, int count, boolean toBeAnswered) {
       controls++;
       channels
           .get(partition == MessageId.OVERFLOW_PARTITION ? overflowAt : partition)
@@ -96,6 +127,7 @@ class ReadySharesModelTest {
     /** Moves the partition to another channel, where its in-flight messages are requeued. */
     void move(int partition) {
       ModelChannel before = channels.get(partition);
+      before.isAlone = false;
       shares.leave(index(partition));
       ModelChannel after = new ModelChannel();
       after.waiting = before.waiting + before.inFlight;
@@ -185,6 +217,9 @@ class ReadySharesModelTest {
       int inFlight = channels.stream().mapToInt(channel -> channel.inFlight).sum();
       bound = Math.max(readyCount, Math.min(bound, possible()));
       assertThat(inFlight).isLessThanOrEqualTo(bound);
+      for (ModelChannel channel : channels) {
+        assertThat(!channel.isAlone || channel.inFlight == inFlight).as("it is alone").isTrue();
+      }
     }
 
     /** The most that can be in flight before channels receive a lower ready count. */
@@ -263,6 +298,7 @@ class ReadySharesModelTest {
     world.overflowAt = world.random.nextBoolean() ? -1 : world.random.nextInt(partitions);
     world.shares.overflowShare(world.random.nextInt(3) * 25);
     world.join();
+    boolean hasReservations = world.random.nextBoolean();
     for (int step = 0; step < STEPS_PER_RUN; step++) {
       if (world.channels.size() < partitions && world.random.nextInt(50) == 0) {
         world.join();
@@ -273,9 +309,14 @@ class ReadySharesModelTest {
       if (step == 0 || world.random.nextInt(300) == 0) {
         world.ready(world.random.nextInt(world.random.nextBoolean() ? 4 : 30));
       }
+      if (hasReservations && world.random.nextInt(100) == 0) {
+        int partition = world.random.nextInt(world.channels.size());
+        world.reserve(partition, world.random.nextInt(3) == 0 ? step + 1 : 0);
+      }
       world.step();
     }
     world.ready(Math.max(1, world.readyCount));
+    world.serveReservations();
     world.turnsToDrain(10_000);
   }
 

@@ -115,6 +115,7 @@ class ChannelLedgerModelTest {
     newAreStuck = false;
     ledger.pause(model.paused);
     ledger.limitAttempts(model.attemptsMax);
+    model.reserved = 0;
     ledger.ttl(model.ttl);
   }
 
@@ -264,7 +265,10 @@ class ChannelLedgerModelTest {
         .append(offset)
         .append(" by ")
         .append(consumer);
-    if (dice < 70) {
+    if (dice == 0 && model.isInFlight(consumer, offset)) {
+      ledger.deadLetterGivenUp(offset);
+      model.giveUp(offset);
+    } else if (dice < 70) {
       boolean isFinished = model.finish(consumer, offset);
       assertThat(ledger.finish(consumer, offset)).isEqualTo(isFinished);
       if (isFinished) {
@@ -291,12 +295,34 @@ class ChannelLedgerModelTest {
     }
   }
 
+  /** The ledger chooses the consumer for the suspects, and when their turn is over. */
+  private void isolate() {
+    Isolation isolation = ledger.isolation();
+    long before = isolation.reservation();
+    ledger.isolateSuspects(model.read < model.tail(), model.now);
+    if (isolation.waitingCount() == 0 && !model.suspects.isEmpty()) {
+      model.clearSuspects();
+    }
+    model.reserved = isolation.reservation() == Isolation.NONE ? 0 : isolation.consumer();
+    model.isReservationConfirmed &= before == isolation.reservation();
+    if (random.nextBoolean()) {
+      isolation.confirm(isolation.reservation());
+      model.isReservationConfirmed = true;
+    }
+  }
+
   private void takeRedeliveries() {
+    isolate();
     model.promote();
     int capacity = model.capacity();
     boolean newWait = model.read < model.tail();
     int max = random.nextInt(100);
     long[] taken = ledger.takeRedeliveries(max, newWait, model.now);
+    if (taken.length == 1 && model.suspects.contains(taken[0])) {
+      model.fetchSuspect(taken[0]);
+      fetched.add(taken[0]);
+      return;
+    }
     int waiting = model.queue.size();
     model.fetch(taken);
     boolean isShared = newWait && !newAreStuck;
@@ -352,6 +378,8 @@ class ChannelLedgerModelTest {
     } else if (result == Redelivery.PUT_BACK) {
       model.putBack(offset);
       assertThat(sampling || model.capacity() == 0).as("%d is put back", offset).isTrue();
+    } else if (result == Redelivery.PUT_ASIDE) {
+      model.putAside(offset);
     } else if (result == Redelivery.UNWANTED) {
       assertThat(model.everyConsumerSamples()).isTrue();
       model.move(model.unfinished.get(offset), null);
@@ -697,7 +725,7 @@ class ChannelLedgerModelTest {
     sampling = false;
     addConsumer(1000);
     for (int i = 0; ledger.ackFloor() < model.tail(); i++) {
-      assertThat(i).as("rounds of draining").isLessThan(10_000);
+      assertThat(i).as("rounds of draining").isLessThan(100_000);
       offer();
       scan();
       takeRedeliveries();

@@ -263,6 +263,8 @@ final class KeyedChannel {
 
   private void redeliver(int max) {
     boolean newWait = ledger.readOffset() < log.size();
+    ledger.isolateSuspects(newWait, now);
+    ledger.isolation().confirm(ledger.isolation().reservation());
     fetch(ledger.takeRedeliveries(max, newWait, now));
     List<Long> read = fetched.subList(0, Math.min(fetched.size(), max));
     for (long offset : read) {

@@ -54,7 +54,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger = ledgerFrom(stored);
     ledger.limitAttempts(2);
     consumer(2, 1);
-    redeliverAll(NOW);
+    redeliverAlone(false, NOW);
     assertThat(delivered).containsExactly("1:0 x2", "2:0 x2");
     assertThat(ledger.finish(2, 0)).isTrue();
     assertThat(ledger.deadLetteredCount()).isZero();
@@ -191,7 +191,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger.expire(NOW + TIMEOUT);
     assertThat(ledger.deadLetters().first(Integer.MAX_VALUE).length).isEqualTo(1);
     ledger.limitAttempts(2);
-    redeliverAll(NOW + TIMEOUT);
+    redeliverAlone(false, NOW + TIMEOUT);
     assertThat(delivered).containsExactly("1:0+1", "1:0 x2");
   }
 

@@ -60,6 +60,15 @@ abstract class LedgerFixture {
     }
   }
 
+  /** Also redelivers a suspect, to a consumer that has no other partition. */
+  void redeliverAlone(boolean hasUnread, long now) {
+    for (int round = 0; round < 2; round++) { // the first one finds the suspects
+      ledger.isolateSuspects(hasUnread, now);
+      ledger.isolation().confirm(ledger.isolation().reservation());
+      redeliverAll(now);
+    }
+  }
+
   CursorState flushed(CursorState cursor) {
     CursorAdvanced delta = ledger.delta();
     ledger.deltaConfirmed();

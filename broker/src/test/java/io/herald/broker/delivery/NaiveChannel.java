@@ -37,6 +37,8 @@ final class NaiveChannel {
     Where where;
     int attempts;
     int failures;
+    int strikes;
+    boolean hasCrashed; // whether the last strike was a disconnect
     long due;
     long consumer;
     long deadline;
@@ -65,6 +67,7 @@ final class NaiveChannel {
     int readyCount;
     int inFlight;
     boolean isOutputFull;
+    boolean hasSuspect;
 
     Consumer(long id, long msgTimeout, int sampleRate) {
       this.id = id;
@@ -146,6 +149,9 @@ final class NaiveChannel {
   final Map<Long, Consumer> consumers = new HashMap<>();
   TreeMap<Long, Message> unfinished = new TreeMap<>();
   Deque<Long> queue = new ArrayDeque<>();
+  Deque<Long> suspects = new ArrayDeque<>();
+  long reserved; // the consumer that the ledger has reserved for suspects; 0 = none
+  boolean isReservationConfirmed;
   Deque<Long> spent = new ArrayDeque<>();
   Remembered remembered = new Remembered();
   int attemptsMax;
@@ -219,7 +225,10 @@ final class NaiveChannel {
   int capacity() {
     int spare = 0;
     for (Consumer consumer : consumers.values()) {
-      spare += consumer.isOutputFull ? 0 : Math.max(0, consumer.readyCount - consumer.inFlight);
+      spare +=
+          consumer.isOutputFull || consumer.id == reserved
+              ? 0
+              : Math.max(0, consumer.readyCount - consumer.inFlight);
     }
     int free = spare - count(Where.FETCHING);
     return paused ? 0 : Math.max(0, free);
@@ -235,6 +244,7 @@ final class NaiveChannel {
     }
     if (message.where == Where.IN_FLIGHT) {
       consumers.get(message.consumer).inFlight--;
+      consumers.get(message.consumer).hasSuspect = false;
     }
     message.where = to;
     if (to == null) {
@@ -252,6 +262,50 @@ final class NaiveChannel {
 
   boolean isSpent(Message message) {
     return attemptsMax > 0 && message.failures >= attemptsMax;
+  }
+
+  boolean isSuspect(Message message) {
+    boolean isLast = message.attempts == 4 || isLastAttempt(message);
+    return (message.strikes >= 2 && message.strikes < 5) || (message.strikes > 0 && isLast);
+  }
+
+  private boolean isLastAttempt(Message message) {
+    return attemptsMax > 0 && message.failures + 1 >= attemptsMax;
+  }
+
+  private static void strike(Message message, boolean isDisconnect) {
+    message.failures++;
+    message.strikes = Math.min(message.strikes + 1, isDisconnect ? 2 : 5);
+    message.hasCrashed = isDisconnect;
+  }
+
+  void putAside(long offset) {
+    assertThat(isSuspect(unfinished.get(offset))).as("%d is a suspect", offset).isTrue();
+    move(unfinished.get(offset), Where.WAITING);
+    suspects.addLast(offset);
+  }
+
+  private void requeueSuspects() {
+    queue.addAll(suspects);
+    suspects.clear();
+  }
+
+  void clearSuspects() {
+    requeueSuspects();
+    for (long offset : queue) {
+      Message message = unfinished.get(offset);
+      boolean isAtRisk = isLastAttempt(message) || (message.hasCrashed && message.attempts == 4);
+      message.strikes = isAtRisk ? message.strikes : 0;
+    }
+  }
+
+  private void checkAlone(Consumer consumer, Message message) {
+    assertThat(consumer.hasSuspect).as("%d joins a suspect", message.offset).isFalse();
+    assertThat(consumer.id == reserved).as("reserved for it").isEqualTo(isSuspect(message));
+    consumer.hasSuspect = isSuspect(message);
+    if (consumer.hasSuspect) {
+      assertThat(consumer.inFlight == 0 && isReservationConfirmed).as("it is alone").isTrue();
+    }
   }
 
   /** Checks that this consumer may get this message now, as this attempt. */
@@ -273,6 +327,7 @@ final class NaiveChannel {
       throw new AssertionError(offset + " is not to be redelivered now");
     }
     assertThat(isSpent(message)).as("%d may not be delivered so often", offset).isFalse();
+    checkAlone(consumer, message);
     message.attempts++;
     if (attempts != message.attempts) {
       throw new AssertionError(offset + " delivered as " + attempts + "x" + message.attempts);
@@ -351,12 +406,21 @@ final class NaiveChannel {
     return true;
   }
 
+  void giveUp(long offset) {
+    Message message = unfinished.get(offset);
+    message.failures++;
+    message.strikes = 0;
+    toSpent(message, DeadLetterReason.GAVE_UP);
+  }
+
   /** A REQ for a failed delivery. */
   boolean requeue(long consumer, long offset, long delay, int attemptsMaxNow) {
     if (!isInFlight(consumer, offset)) {
       return false;
     }
     Message message = unfinished.get(offset);
+    int strikes = message.strikes;
+    message.strikes = 0;
     message.failures++;
     if (message.failures >= attemptsMaxNow) {
       toSpent(message, DeadLetterReason.REQUEUED);
@@ -369,6 +433,7 @@ final class NaiveChannel {
     if (count(Where.DEFERRED) >= limits.maxDeferred()
         && deferredByRequeue() >= limits.maxDeferred()) {
       message.failures--;
+      message.strikes = strikes;
       return false;
     }
     message.due = now + Math.min(delay, limits.maxReqTimeoutMillis());
@@ -392,7 +457,7 @@ final class NaiveChannel {
     int freed = promote();
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.deadline <= now) {
-        message.failures++;
+        strike(message, false);
         toQueue(message, DeadLetterReason.TIMED_OUT);
         timeouts++;
         freed++;
@@ -433,12 +498,14 @@ final class NaiveChannel {
 
   void limitAttempts(int max) {
     attemptsMax = max;
+    requeueSuspects();
     for (long offset : List.copyOf(queue)) {
       queue.remove(offset);
       toQueue(unfinished.get(offset), DeadLetterReason.NOT_FINISHED);
     }
     for (long offset : List.copyOf(spent)) {
-      if (!isSpent(unfinished.get(offset))) {
+      if (!isSpent(unfinished.get(offset))
+          && unfinished.get(offset).reason != DeadLetterReason.GAVE_UP) {
         spent.remove(offset);
         toQueue(unfinished.get(offset), null);
       }
@@ -466,6 +533,7 @@ final class NaiveChannel {
     Message message = unfinished.get(offset);
     message.attempts = 0;
     message.failures = 0;
+    message.strikes = 0;
     message.due = due;
     move(message, Where.DEFERRED);
   }
@@ -498,6 +566,7 @@ final class NaiveChannel {
     Message message = unfinished.get(offset);
     if (message != null && message.where == Where.WAITING) {
       queue.remove(offset);
+      suspects.remove(offset);
       move(message, null);
       return true;
     }
@@ -525,6 +594,7 @@ final class NaiveChannel {
             .toArray();
     assertThat(offsets).isEqualTo(waiting);
     for (long offset : offsets) {
+      suspects.remove(offset);
       queue.remove(offset);
       move(unfinished.get(offset), Where.FETCHING);
     }
@@ -538,6 +608,11 @@ final class NaiveChannel {
       queue.remove(offset);
       move(unfinished.get(offset), Where.FETCHING);
     }
+  }
+
+  void fetchSuspect(long offset) {
+    suspects.remove(offset);
+    move(unfinished.get(offset), Where.FETCHING);
   }
 
   private boolean isUntried(long offset) {
@@ -558,7 +633,9 @@ final class NaiveChannel {
     int inFlight = consumers.get(consumer).inFlight;
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.consumer == consumer) {
-        message.failures += hasLeft ? 1 : 0;
+        if (hasLeft) {
+          strike(message, true);
+        }
         toQueue(message, hasLeft ? DeadLetterReason.LEFT : DeadLetterReason.NOT_FINISHED);
       }
     }
@@ -571,6 +648,7 @@ final class NaiveChannel {
       move(message, null);
     }
     queue.removeIf(offset -> offset < upTo);
+    suspects.removeIf(offset -> offset < upTo);
     spent.removeIf(offset -> offset < upTo);
     remembered.cancelled.headSet(upTo).clear();
     read = remembered.passCancelled(Math.max(read, upTo));
@@ -611,6 +689,7 @@ final class NaiveChannel {
       move(message, null);
     }
     queue.removeIf(each -> each >= seek.keptTo());
+    suspects.removeIf(each -> each >= seek.keptTo());
     spent.removeIf(each -> each >= seek.keptTo());
     read = offset;
     remembered.cutAt(offset);
@@ -660,6 +739,7 @@ final class NaiveChannel {
     consumers.clear();
     counts.clear();
     queue.clear();
+    suspects.clear();
     spent.clear();
     remembered = durable.remembered.copy();
     unfinished = new TreeMap<>();
@@ -668,6 +748,7 @@ final class NaiveChannel {
     for (Message flushed : durable.unfinished.values()) {
       Message message = flushed.copy();
       message.where = null;
+      message.strikes = message.failures > 0 && message.due == 0 ? 1 : 0;
       if (flushed.where == Where.PARKED) {
         move(message, Where.PARKED);
       } else if (message.due > 0) {

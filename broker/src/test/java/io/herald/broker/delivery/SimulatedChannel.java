@@ -12,6 +12,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.ToLongFunction;
 
@@ -88,6 +89,8 @@ final class SimulatedChannel extends ConsumerSimulation {
     private final List<Job> log = new ArrayList<>();
     private final Set<Subscription> listening = new LinkedHashSet<>();
     private long wakeAt = Long.MAX_VALUE;
+    long reservation = Isolation.NONE;
+    Optional<Subscription> reserved = Optional.empty();
 
     private Partition(int index, int keys) {
       this.index = index;
@@ -107,12 +110,14 @@ final class SimulatedChannel extends ConsumerSimulation {
 
     private boolean moreWaits() {
       return (unread() > 0 && !ledger.order().stopsReading())
-          || ledger.readyCount() > 0
+          || ledger.readyCount() > ledger.isolation().waitingCount()
           || ledger.order().isAboutToRelease();
     }
 
     private void dispatch() {
       ledger.limitConsumers(now);
+      ledger.isolateSuspects(unread() > 0, now);
+      announceReservation();
       redeliver();
       if (unread() > 0) {
         ledger.offer(ledger.readOffset(), unread(), Deferrals.NONE, now, now, this::send);
@@ -132,6 +137,20 @@ final class SimulatedChannel extends ConsumerSimulation {
       }
     }
 
+    private void announceReservation() {
+      long number = ledger.isolation().reservation();
+      if (number != reservation) {
+        reserved.ifPresent(
+            old -> after(hopMillis, () -> old.shares.reserve(index, Isolation.NONE)));
+        reservation = number;
+        reserved =
+            number == Isolation.NONE
+                ? Optional.empty()
+                : Optional.of(subscriptions.get(ledger.isolation().consumer()));
+        reserved.ifPresent(to -> after(hopMillis, () -> to.shares.reserve(index, number)));
+      }
+    }
+
     private void execute(Runnable command) {
       ledger.respondingAt(now);
       command.run();
@@ -147,11 +166,14 @@ final class SimulatedChannel extends ConsumerSimulation {
 
     private void redeliver() {
       int before = ledger.inFlightCount();
+      int suspects = ledger.isolation().waitingCount();
       long[] taken = ledger.takeRedeliveries(2048, unread() > 0, now);
       for (long offset : taken) {
         ledger.redeliver(offset, now, now, (to, at, attempts) -> send(to, at, 1));
       }
-      if (taken.length > 0 && !ledger.dispatcher.isFiltering()) {
+      if (ledger.isolation().waitingCount() > suspects) {
+        after(0, this::dispatch); // as at the end of every fetch
+      } else if (taken.length > 0 && !ledger.dispatcher.isFiltering()) {
         assertThat(ledger.inFlightCount()).as("no busy loop").isGreaterThan(before);
       }
     }
@@ -163,9 +185,9 @@ final class SimulatedChannel extends ConsumerSimulation {
     }
   }
 
-  private final class Subscription implements Connection {
+  private final class Subscription implements Connection, ReadyShares.Output {
     final long id = subscriptions.size() + 1L;
-    final ReadyShares shares = new ReadyShares(this::sendReady);
+    final ReadyShares shares = new ReadyShares(this);
     final Worker worker;
     int readyCount;
     boolean isClosed;
@@ -221,7 +243,14 @@ final class SimulatedChannel extends ConsumerSimulation {
       }
     }
 
-    private void sendReady(int index, int count, boolean toBeAnswered) {
+    @Override
+    public void alone(int index, long reservation) {
+      Partition to = partitions.get(index);
+      tell(to, () -> to.ledger.isolation().confirm(reservation));
+    }
+
+    @Override
+    public void ready(int index, int count, boolean toBeAnswered) {
       Partition to = partitions.get(index);
       boolean isElsewhere = count == 0 && readyCount > 0;
       tell(to, isElsewhere ? () -> to.ledger.readyElsewhere(id) : () -> to.ledger.ready(id, count));

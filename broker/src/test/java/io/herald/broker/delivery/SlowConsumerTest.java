@@ -214,6 +214,7 @@ class SlowConsumerTest {
   @Test
   void anUnorderedChannelReturnsAMessageThatTimedOutIfNoOtherConsumerHasRoom() {
     open(1, UNORDERED);
+    limitAttempts(3); // a last attempt would be alone
     Worker hung = channel.add(100, 1, HUNG);
     channel.every(1000, channel.add(1, 1, HUNG)::touch);
     publish(20);

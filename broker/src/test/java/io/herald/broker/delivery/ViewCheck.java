@@ -106,7 +106,9 @@ final class ViewCheck {
         model.queue.stream()
             .sorted(Comparator.comparing(at -> model.unfinished.get(at).attempts > 0))
             .mapToLong(Long::longValue);
-    LongStream waiting = LongStream.concat(offsets(in(Where.FETCHING)), queued);
+    LongStream suspects = model.suspects.stream().mapToLong(Long::longValue);
+    LongStream waiting =
+        LongStream.concat(offsets(in(Where.FETCHING)), LongStream.concat(suspects, queued));
     assertThat(view.waiting(max)).isEqualTo(first(max, waiting));
   }
 

@@ -43,10 +43,14 @@ import java.util.regex.Pattern;
  * dead    REQ with dead=       reason  REQ with reason=
  * report  dead= over HTTP
  * </pre>
+ *
+ * <p>With {@code stock=true}, it gives up like go-nsq: after five attempts, it sends FIN without
+ * having processed the message, which therefore must not be lost.
  */
 final class Consumer {
   private static final int TIMEOUT_MILLIS = 20_000;
   private static final int READY = 50;
+  private static final int STOCK_ATTEMPTS = 5;
   private static final Pattern REJECTION = Pattern.compile("E_\\w+_FAILED \\w+ (\\p{XDigit}{16}) ");
   private static final Duration HTTP_TIMEOUT = Duration.ofSeconds(2);
 
@@ -126,9 +130,11 @@ final class Consumer {
     String filter =
         ",\"ext_filter\":{\"type\":1,\"filter_ext_key\":\"k\",\"filter_data\":\"%s\"}"
             .formatted(step.text("filter"));
-    return "{\"msg_timeout\":%d%s}"
+    return "{\"user_agent\":\"%s\",\"msg_timeout\":%d%s}"
         .formatted(
-            step.number("timeout", TIMEOUT_MILLIS), step.text("filter").isEmpty() ? "" : filter);
+            step.is("stock") ? "go-nsq/1.1.0" : "herald-client",
+            step.number("timeout", TIMEOUT_MILLIS),
+            step.text("filter").isEmpty() ? "" : filter);
   }
 
   /** Returns when new messages have stopped arriving. */
@@ -217,6 +223,11 @@ final class Consumer {
     run.tally.count(receipt.count == 1 ? "delivery" : "redelivery", true);
     if (!step.text("filter").isEmpty() && !step.text("filter").equals(message.publish.key)) {
       throw new Finding(Invariant.I2_EXPECTED, channel + " ignored the filter for " + message);
+    }
+    if (step.is("stock") && wire.attempt() > STOCK_ATTEMPTS) {
+      run.history.reportedDead(receipt);
+      connection.fin(receipt.messageId());
+      return;
     }
     // An earlier FIN may apply to this delivery, if it crossed a seek.
     answer(

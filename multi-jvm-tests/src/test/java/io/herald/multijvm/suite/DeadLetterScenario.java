@@ -131,6 +131,49 @@ abstract class DeadLetterScenario extends ClientScenario {
   }
 
   @Test
+  void aMessageThatCrashesItsConsumerTakesNoOthersWithIt() throws Exception {
+    broker.http().change("/topic/expand?partitions=3&topic=" + topic);
+    broker.http().change("/channel/config?channel=c&max-attempts=3&topic=" + topic);
+    for (int partition = 0; partition < 3; partition++) {
+      String bodies = (partition == 1 ? "poison\n" : "") + "a\nb\nc";
+      String target = "/mpub?topic=" + topic + "&partition=" + partition;
+      assertThat(broker.http().post(target, bodies).status()).isEqualTo(200);
+    }
+    for (int life = 1; life <= 2; life++) {
+      try (NsqConnection crashing = consumer(topic)) {
+        crashing.rdy(30);
+        for (int n = 0; n < 10; n++) {
+          assertThat(crashing.delivery().attempt()).isEqualTo(life);
+        }
+      }
+      awaitChannel("c", "/client_count", 0);
+    }
+    for (int left = 10; left > 0; ) {
+      left -= finishUntilPoison(left);
+    }
+    awaitChannel("c", "/finish_count", 9);
+    awaitChannel("c", "/dead_lettered_count", 1);
+  }
+
+  /** Runs a consumer that crashes on "poison", and returns how many messages it has received. */
+  private int finishUntilPoison(int max) throws Exception {
+    try (NsqConnection consumer = consumer(topic)) {
+      consumer.rdy(30);
+      for (int received = 1; ; received++) {
+        ReceivedMessage message = consumer.delivery();
+        assertThat(message.attempt()).isEqualTo(3);
+        awaitChannel("c", "/in_flight_count", 1);
+        if (!message.text().equals("poison")) {
+          consumer.fin(message.id());
+        }
+        if (message.text().equals("poison") || received == max) {
+          return received;
+        }
+      }
+    }
+  }
+
+  @Test
   void anEnvelopeWrapsEveryDeliveryButNotTheDeadLetter() throws Exception {
     broker.http().change("/channel/config?channel=c&envelope=cloudevents&topic=" + topic);
     String pub = "/pub?defer=1&key=alice&ext=%7B%22tenant%22:%22shop%22%7D&topic=" + topic;

@@ -80,7 +80,9 @@ final class FaultConsumer implements Runnable {
       Duration timeout = DEFAULT_MESSAGE_TIMEOUT;
       if (manner.messageTimeout().isPresent()) {
         timeout = manner.messageTimeout().get();
-        opened.identify("{\"msg_timeout\":" + timeout.toMillis() + "}");
+        // Like Herald's client, it has no attempt limit, so none of its FINs creates a dead letter.
+        opened.identify(
+            "{\"user_agent\":\"herald-client\",\"msg_timeout\":" + timeout.toMillis() + "}");
       }
       session = history.opened(history.channel(channel), timeout, READY);
       connection = opened;
