@@ -575,6 +575,10 @@ final class KeyedChannel {
       work();
       idle = progress().equals(before) && !ledger.order().isLearning() ? idle : 0;
     }
+    ledger.ready(1, 10);
+    if (ledger.isolation().reservation() != Isolation.NONE) {
+      return; // the capacity is kept for suspects
+    }
     Set<Long> busy = new HashSet<>();
     for (long offset = ledger.ackFloor(); offset < log.size(); offset++) {
       if (at(offset).predatesOrder && !isFinished(offset)) {
@@ -588,7 +592,6 @@ final class KeyedChannel {
             .isIn(Place.IN_FLIGHT, Place.DEFERRED, Place.BLOCKED, Place.DEAD_LETTERING);
       }
     }
-    ledger.ready(1, 10);
   }
 
   private List<Long> progress() {

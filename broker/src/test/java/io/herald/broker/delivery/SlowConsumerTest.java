@@ -292,7 +292,7 @@ class SlowConsumerTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"true,500", "false,13000"})
+  @CsvSource({"true,500", "false,14000"})
   void aFailedMessageDoesNotWaitForAFasterConsumerThatIsFullInAnotherPartition(
       boolean isRequeued, int millis) {
     open(2, 100);

@@ -132,27 +132,50 @@ abstract class DeadLetterScenario extends ClientScenario {
 
   @Test
   void aMessageThatCrashesItsConsumerTakesNoOthersWithIt() throws Exception {
-    broker.http().change("/topic/expand?partitions=3&topic=" + topic);
+    broker.http().change("/topic/partition/expand?partition_num=3&topic=" + topic);
     broker.http().change("/channel/config?channel=c&max-attempts=3&topic=" + topic);
-    for (int partition = 0; partition < 3; partition++) {
-      String bodies = (partition == 1 ? "poison\n" : "") + "a\nb\nc";
-      String target = "/mpub?topic=" + topic + "&partition=" + partition;
-      assertThat(broker.http().post(target, bodies).status()).isEqualTo(200);
-    }
-    for (int life = 1; life <= 2; life++) {
-      try (NsqConnection crashing = consumer(topic)) {
-        crashing.rdy(30);
-        for (int n = 0; n < 10; n++) {
-          assertThat(crashing.delivery().attempt()).isEqualTo(life);
-        }
-      }
-      awaitChannel("c", "/client_count", 0);
-    }
+    publishTo(0, "a\nb\nc");
+    publishTo(1, "poison\nd\ne\nf");
+    publishTo(2, "g\nh\ni");
+    crashTwiceWith(10);
     for (int left = 10; left > 0; ) {
       left -= finishUntilPoison(left);
     }
     awaitChannel("c", "/finish_count", 9);
     awaitChannel("c", "/dead_lettered_count", 1);
+  }
+
+  @Test
+  void aMessageThatHasCrashedConsumersIsAloneInItsResponseDespiteABacklog() throws Exception {
+    broker.http().change("/topic/partition/expand?partition_num=3&topic=" + topic);
+    publishTo(2, "suspect");
+    crashTwiceWith(1);
+    publishTo(0, "other\n".repeat(1000));
+    publishTo(1, "other\n".repeat(1000));
+    List<String> bodies = List.of();
+    for (int requests = 0; !bodies.contains("suspect"); requests++) {
+      assertThat(requests).as("requests without the suspect").isLessThan(200);
+      String receive = "/channel/receive?channel=c&max=5&wait=20s&topic=" + topic;
+      bodies = broker.http().post(receive, "").json().findValuesAsText("body");
+    }
+    assertThat(bodies).containsExactly("suspect");
+  }
+
+  private void publishTo(int partition, String lines) throws Exception {
+    String target = "/mpub?topic=" + topic + "&partition=" + partition;
+    assertThat(broker.http().post(target, lines).status()).isEqualTo(200);
+  }
+
+  private void crashTwiceWith(int messages) throws Exception {
+    for (int life = 1; life <= 2; life++) {
+      try (NsqConnection crashing = consumer(topic)) {
+        crashing.rdy(30);
+        for (int n = 0; n < messages; n++) {
+          assertThat(crashing.delivery().attempt()).isEqualTo(life);
+        }
+      }
+      awaitChannel("c", "/client_count", 0);
+    }
   }
 
   /** Runs a consumer that crashes on "poison", and returns how many messages it has received. */
