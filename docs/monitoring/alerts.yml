@@ -80,11 +80,14 @@ groups:
 
       - alert: HeraldHeapNearlyFull
         # The pool's name depends on HERALD_GC. The other budgets are caches, which may be full.
+        # A topic's deduplication keys are rejected from 80% of their budget on.
         expr: |-
           jvm_memory_pool_collection_used_bytes{job="herald",pool=~".*Old Gen.*|Tenured Gen|ZHeap"}
             / jvm_memory_pool_collection_max_bytes{job="herald"} > 0.8
           or herald_memory_budget_bytes{job="herald",budget=~"topics|connections|clients|deliveries|channels"}
             / herald_memory_budget_max_bytes{job="herald"} > 0.9
+          or herald_memory_budget_bytes{job="herald",budget="keys"}
+            / herald_memory_budget_max_bytes{job="herald"} > 0.7
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -165,6 +165,12 @@ cases:
       a jvm_memory_pool_collection_max_bytes{pool="G1 Old Gen"}: 100
 
   - failures:
+      - "Other failures: Deduplication keys are near their limit"
+    series:
+      a herald_memory_budget_bytes{budget="keys"}: {before: 50, 0: 75}
+      a herald_memory_budget_max_bytes{budget="keys"}: 100
+
+  - failures:
       - "Other failures: A clock is wrong by over 30 seconds"
     series:
       a herald_clock_seconds: {0: 4500 1/s}

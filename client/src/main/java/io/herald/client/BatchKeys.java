@@ -36,7 +36,9 @@ final class BatchKeys {
   private final boolean isIdempotent;
 
   private final String keyPrefix =
-      Long.toString(ThreadLocalRandom.current().nextLong() >>> 1, Character.MAX_RADIX) + "-";
+      DedupKey.AUTOMATIC_PREFIX
+          + Long.toString(ThreadLocalRandom.current().nextLong() >>> 1, Character.MAX_RADIX)
+          + "-";
 
   private final Map<String, Avoided> avoided = new HashMap<>(); // by topic
   private long batches;

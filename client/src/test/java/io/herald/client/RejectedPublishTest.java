@@ -106,7 +106,7 @@ class RejectedPublishTest {
   void aPossiblyStoredMessageIsRetriedOnTheSameBrokerWithTheSameKey() throws Exception {
     List<Publish> sent = publishesAfter("E_PUB_FAILED " + ErrorCode.OUTCOME_UNKNOWN + ": it broke");
     assertThat(sent).hasSize(2);
-    assertThat(sent.get(0).command()).startsWith("PUB t once=");
+    assertThat(sent.get(0).command()).startsWith("PUB t once=herald.auto.");
     assertThat(sent.get(1)).isEqualTo(sent.get(0));
   }
 

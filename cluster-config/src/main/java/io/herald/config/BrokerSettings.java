@@ -223,8 +223,8 @@ public record BrokerSettings(
   // Memory limits, thread counts and timeouts that nsqd does not have.
 
   /**
-   * The highest allowed limit on deduplication keys. Cassandra stores a partition's keys in one
-   * row, at 20 bytes each, and a row is limited to 16 MiB.
+   * The highest allowed limit on automatic deduplication keys. Cassandra stores them in one row, at
+   * 20 bytes each, and a row is limited to 16 MiB.
    */
   private static final int DEDUP_KEYS_LIMIT = 500_000;
 
@@ -258,8 +258,9 @@ public record BrokerSettings(
       Setting.of("dedup-keys-max", COUNT, 100_000)
           .within(1, DEDUP_KEYS_LIMIT)
           .describedAs(
-              "Maximum number of deduplication keys per partition; above it, the oldest"
-                  + " are evicted early.");
+              "Maximum number of automatic deduplication keys per partition, which the Java client,"
+                  + " pipes, imports and redrives add; above it, the oldest are evicted early."
+                  + " Keys that publishers choose are never evicted.");
 
   static final Setting<Integer> LOOPS =
       Setting.of("loops", COUNT, 0)
@@ -323,7 +324,7 @@ public record BrokerSettings(
     return Math.toIntExact(Math.max(maxBodySize, deadLetters) + (512 << 10));
   }
 
-  /** An upper bound for the stored size of a partition's deduplication keys, in bytes. */
+  /** An upper bound for the stored size of a partition's automatic deduplication keys, in bytes. */
   public int dedupKeysBytesMax() {
     return DEDUP_KEY_BYTES * dedupKeysMax;
   }

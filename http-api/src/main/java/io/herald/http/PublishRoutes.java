@@ -28,7 +28,6 @@ import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.EventMessage;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
@@ -602,8 +601,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       }
       PublishMetadata metadata = ofRequest.metadata().with(headers.build());
       if (isReordered && metadata.key().isPresent()) {
-        DedupKey once = metadata.key().get();
-        metadata = metadata.once(DedupKey.of(once.high() + "\n" + once.low() + part));
+        metadata = metadata.once(metadata.key().get().ofPart(part.toString()));
       }
       return ofRequest.with(ofRequest.isRouted() ? ofRequest.key() : key, metadata, "");
     }

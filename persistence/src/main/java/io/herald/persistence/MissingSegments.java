@@ -107,6 +107,7 @@ public final class MissingSegments implements StoreCheck.Contents {
   private void addMissing(
       String partition, ManifestState manifest, Predicate<String> exists, List<String> missing) {
     long finishedTo = manifest.heldFrom() >= 0 ? manifest.heldFrom() : Long.MAX_VALUE;
+    finishedTo = Math.min(finishedTo, manifest.waiting().firstKept());
     long readTo = 0;
     for (var channel : manifest.channels().entrySet()) {
       String cursor =

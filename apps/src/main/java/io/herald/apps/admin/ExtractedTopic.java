@@ -139,8 +139,11 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
         (before, event) -> before.apply((CursorEvent) event));
   }
 
-  /** The cursor of a new channel, which starts with the held messages. */
+  /** The cursor of a new channel, which starts with the messages that wait for one. */
   private static CursorState firstChannel(ManifestState manifest) {
+    if (manifest.waiting().isActive()) {
+      return CursorState.startingAt(manifest.waiting().from());
+    }
     return CursorState.startingAt(manifest.heldFrom() < 0 ? Long.MAX_VALUE : manifest.heldFrom());
   }
 

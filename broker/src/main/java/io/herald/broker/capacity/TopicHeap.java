@@ -141,8 +141,10 @@ public final class TopicHeap {
     if (ending != null) {
       String lent =
           budget.limitBytes() < budget.bytesMax()
-              ? ". Connections are using the rest of this budget, so closing some also helps: "
+              ? ". Connections or deduplication keys are using the rest of this budget: "
                   + HeapBudget.CONNECTIONS.describe()
+                  + "; "
+                  + HeapBudget.KEYS.describe()
               : "";
       LOG.warn(
           "rejected a client of topic {}: {}; {}{}{}",

@@ -1,18 +1,18 @@
 package io.herald.broker.delivery;
 
 import io.herald.protocol.message.DedupKey;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
-import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 
 /**
  * A partition's deduplication keys, each with the offset of its first message. Keys expire after a
- * fixed time, and the oldest are evicted early if there are too many.
+ * fixed time. A key that a publisher has chosen is never removed earlier. Of the {@link
+ * DedupKey#isAutomatic automatic} keys, the oldest are evicted if there are too many.
  *
- * <p>Not thread-safe, and has no clock. A key uses about 120 bytes.
+ * <p>Not thread-safe, and has no clock.
  */
 public final class DedupWindow {
   /** The result of {@link #find} for an unknown key. */
@@ -22,22 +22,31 @@ public final class DedupWindow {
   private static final long REDRIVE_WINDOW_MILLIS = 600_000;
 
   private final LongSupplier configuredMillis;
-  private final IntSupplier keysMax; // at least 1
+  private final IntSupplier automaticMax; // at least 1
   private final LongPredicate mayExpire;
-  private Map<DedupKey, First> firsts = new LinkedHashMap<>(); // oldest first
-  private int peakSize; // peak size of the map, whose table never shrinks
-
-  private record First(long offset, long millis) {}
+  private final BooleanSupplier canStoreAll;
+  private final DedupTable chosen = new DedupTable();
+  private final DedupTable automatic = new DedupTable();
+  private long movedTo;
 
   /** {@code mayExpire} prevents keys from expiring after a recent clock jump. */
-  public DedupWindow(long windowMillis, int keysMax, LongPredicate mayExpire) {
-    this(() -> windowMillis, () -> keysMax, mayExpire);
+  public DedupWindow(long windowMillis, int automaticMax, LongPredicate mayExpire) {
+    this(() -> windowMillis, () -> automaticMax, mayExpire, () -> true);
   }
 
-  public DedupWindow(LongSupplier windowMillis, IntSupplier keysMax, LongPredicate mayExpire) {
+  /**
+   * While {@code canStoreAll} is false, because the data format in use has no key blocks, all keys
+   * are treated as automatic.
+   */
+  public DedupWindow(
+      LongSupplier windowMillis,
+      IntSupplier automaticMax,
+      LongPredicate mayExpire,
+      BooleanSupplier canStoreAll) {
     this.configuredMillis = windowMillis;
-    this.keysMax = keysMax;
+    this.automaticMax = automaticMax;
     this.mayExpire = mayExpire;
+    this.canStoreAll = canStoreAll;
   }
 
   /** Whether clients' publishes are deduplicated. Redriven dead letters always are. */
@@ -51,68 +60,73 @@ public final class DedupWindow {
     return mayExpire.test(windowMillis) ? nowMillis - windowMillis : 0;
   }
 
-  public int keysMax() {
-    return keysMax.getAsInt();
+  public int automaticMax() {
+    return automaticMax.getAsInt();
+  }
+
+  public boolean canStoreAll() {
+    return canStoreAll.getAsBoolean();
+  }
+
+  public boolean mayEvict(DedupKey key) {
+    return key.isAutomatic() || !canStoreAll();
+  }
+
+  /** The keys that last for the whole window. */
+  public DedupTable chosen() {
+    return chosen;
+  }
+
+  /** The keys that may be evicted. */
+  public DedupTable automatic() {
+    return automatic;
   }
 
   /** The offset of the first message with this key, or {@link #NONE}. */
   public long find(DedupKey key, long nowMillis) {
-    First first = firsts.get(key);
-    return first == null || first.millis < fromMillis(nowMillis) ? NONE : first.offset;
+    long fromMillis = fromMillis(nowMillis);
+    long offset = automatic.find(key, fromMillis);
+    return offset == NONE ? chosen.find(key, fromMillis) : offset;
   }
 
-  /** Adds a key whose first message has been stored. */
+  /** Adds a key whose first message has been stored, unless a later one of its kind is known. */
   public void add(DedupKey key, long offset, long millis) {
-
-    firsts.remove(key); // remove any expired entry, so that the key moves to the end
-    firsts.put(key, new First(offset, millis));
-    peakSize = Math.max(peakSize, firsts.size());
-    while (firsts.size() > keysMax()) {
-      removeOldest();
+    DedupTable table = mayEvict(key) ? automatic : chosen;
+    if (offset >= table.endOffset()) {
+      table.add(key, offset, millis);
+      automatic.keepNewest(automaticMax());
     }
   }
 
   public void evict(long nowMillis) {
-    while (!firsts.isEmpty() && oldest().millis < fromMillis(nowMillis)) {
-      removeOldest();
-    }
-    shrink();
+    long fromMillis = fromMillis(nowMillis);
+    chosen.removeBefore(fromMillis);
+    automatic.removeBefore(fromMillis);
   }
 
-  public void keepNewest(int count) {
-    while (firsts.size() > count) {
-      removeOldest();
-    }
-    shrink();
+  /** Forgets the keys from an offset on, because the log has lost their messages. */
+  public void removeFrom(long offset) {
+    chosen.removeFrom(offset);
+    automatic.removeFrom(offset);
   }
 
-  private void shrink() {
-    if (firsts.size() < peakSize / 8) {
-      firsts = new LinkedHashMap<>(firsts);
-      peakSize = firsts.size();
-    }
+  public void changeTimes(LongUnaryOperator change) {
+    chosen.changeTimes(change);
+    automatic.changeTimes(change);
   }
 
-  public void clear() {
-    firsts.clear();
+  /** Notes that the keys below an offset are stored outside the open segment. */
+  public void movedTo(long offset) {
+    movedTo = offset;
   }
 
-  /** The smallest offset in the window; {@code end} if it is empty. */
+  /** The offset below which the open segment need not store keys; at most {@code end}. */
   public long keptFrom(long end) {
-    return firsts.isEmpty() ? end : oldest().offset;
+    long oldest = Math.min(chosen.firstOffset(end), automatic.firstOffset(end));
+    return Math.min(end, Math.max(movedTo, oldest));
   }
 
   public int size() {
-    return firsts.size();
-  }
-
-  private First oldest() {
-    return firsts.values().iterator().next();
-  }
-
-  private void removeOldest() {
-    Iterator<First> oldestFirst = firsts.values().iterator();
-    oldestFirst.next();
-    oldestFirst.remove();
+    return chosen.size() + automatic.size();
   }
 }

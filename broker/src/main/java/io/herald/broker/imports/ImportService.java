@@ -216,7 +216,8 @@ public final class ImportService {
       requireDiskSpace(batch);
     }
     // Only a message without a publisher and an audience counts as a dead letter.
-    PublishMetadata forAll = (areDeadLetters ? PublishMetadata.UNKNOWN : PUBLISHER).once(key);
+    PublishMetadata forAll =
+        (areDeadLetters ? PublishMetadata.UNKNOWN : PUBLISHER).once(key.asAutomatic());
     PublishMetadata metadata = target.channel.map(forAll::to).orElse(forAll);
     FramedMessages messages = framed(batch.messages(), metadata);
     return status(target, partition)

@@ -216,10 +216,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
     long tail = partition.tail();
     Restores restores = partition.restores();
     // Count now, because more messages may be published during the read below.
-    long heldFrom = Math.max(first, partition.releasedTo());
-    long held =
-        restores.count(heldFrom, tail)
-            - partition.extent().lostWithin(OffsetRanges.of(heldFrom, tail));
+    long held = partition.depth();
     long messages =
         partition.id().topic().isEphemeral()
             ? tail - first

@@ -20,6 +20,7 @@ import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Unwanted;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
@@ -158,7 +159,7 @@ public record PreviewSettings(
   }
 
   private static long heldFrom(PartitionAccess partition) {
-    return Math.max(partition.releasedTo(), partition.firstOffset());
+    return partition.waiting().isEmpty() ? partition.tail() : partition.waiting().start(0);
   }
 
   private CompletionStage<Cut> cut(PartitionAccess partition, long unfinishedFrom) {
@@ -205,15 +206,13 @@ public record PreviewSettings(
   private void count(PartitionAccess partition, Cut cut, ReplyTarget replyTo) {
     TopicState state = partition.topic();
     long tail = partition.tail();
-    long heldFrom = heldFrom(partition);
+    OffsetRanges waiting = partition.waiting();
     long expiredTo = cut.expiredTo().orElse(tail);
     Discard held =
         worst(
-            new Discard(cut.limit(), partition.restores().count(heldFrom, cut.dropTo()), true),
+            new Discard(cut.limit(), waiting.within(0, cut.dropTo()).offsetCount(), true),
             new Discard(
-                "ttl",
-                partition.restores().count(heldFrom, expiredTo),
-                cut.expiredTo().isPresent()));
+                "ttl", waiting.within(0, expiredTo).offsetCount(), cut.expiredTo().isPresent()));
     partition.<InChannel>visitAll(
         replyTo,
         (name, channel, seen) -> seen.complete(in(name, channel, state, cut, tail)),

@@ -8,7 +8,6 @@ import io.herald.broker.publish.AppendSender;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.SendWindow;
-import io.herald.persistence.partition.KeyLog;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
@@ -48,7 +47,6 @@ final class AppendQueue {
   private final SendWindow window;
   private final DedupWindow keys;
   private final Deque<Append> waiting = new ArrayDeque<>();
-  private long earliestMillis = Long.MAX_VALUE; // startup time, or earlier if the clock went back
   private Batch writing = new Batch();
   private long waitingSinceNanos; // when the oldest waiting append arrived
   private long writingSinceNanos; // when the oldest append being written arrived
@@ -118,19 +116,6 @@ final class AppendQueue {
       }
     }
     return DedupWindow.NONE;
-  }
-
-  /**
-   * Replaces the known deduplication keys with the stored ones. If an incorrect clock gave a key a
-   * future timestamp, its age is counted from startup.
-   */
-  void recovered(KeyLog stored, long nowMillis) {
-    earliestMillis = Math.min(earliestMillis, nowMillis);
-    keys.clear();
-    for (int n = 0; n < stored.size(); n++) {
-      boolean isFuture = NodeClock.isFuture(stored.millis(n), nowMillis);
-      keys.add(stored.key(n), stored.offset(n), isFuture ? earliestMillis : stored.millis(n));
-    }
   }
 
   /**

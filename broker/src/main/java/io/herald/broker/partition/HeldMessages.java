@@ -18,11 +18,13 @@ final class HeldMessages {
 
   private final PartitionLog log;
   private final Runnable released;
+  private final KeptBacklog backlog;
   private long from = NOT_HELD;
   private boolean isReleaseWritten; // persist() has already issued the MessagesReleased event
   private int pendingHolds;
 
-  HeldMessages(PartitionLog log, Runnable released) {
+  HeldMessages(PartitionLog log, KeptBacklog backlog, Runnable released) {
+    this.backlog = backlog;
     this.log = log;
     this.released = released;
   }
@@ -99,6 +101,8 @@ final class HeldMessages {
     CompletableFuture<StatusReply<Done>> stored = new CompletableFuture<>();
     if (isHolding()) {
       moveTo(log.tail(), () -> stored.complete(StatusReply.ack()));
+    } else if (backlog.isActive()) {
+      store(() -> stored.complete(StatusReply.ack()));
     } else {
       stored.complete(StatusReply.ack());
     }
@@ -121,6 +125,8 @@ final class HeldMessages {
         isHolding()
             ? new ManifestEvent.MessagesHeld(from)
             : ManifestEvent.MessagesReleased.INSTANCE;
-    log.persist(List.of(event), stored, () -> store(stored));
+    List<ManifestEvent> events = new ArrayList<>(backlog.events()); // atomic with a release
+    events.add(event);
+    log.persist(events, stored, () -> store(stored));
   }
 }

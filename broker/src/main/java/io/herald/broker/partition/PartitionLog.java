@@ -27,13 +27,14 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.format.DataFormat;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
-import io.herald.config.BrokerSettings;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
@@ -51,6 +52,7 @@ import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import java.time.Duration;
@@ -127,13 +129,13 @@ final class PartitionLog {
 
   final KeptState<ManifestEvent, ManifestState> manifest;
   private final TailCache cache;
-  private final DedupWindow keyWindow;
-  private final DedupMemory keyMemory;
+  final StoredKeys keys;
   private final LogCleaner cleaner;
   private final Tiering tiering;
   final SegmentAuditor auditor = new SegmentAuditor(this);
   private volatile ManifestState latest; // the manifest, for readers on other threads
   private final DiskReserve reserve;
+  private final FormatInUse format;
   private final EventWriter writer; // null if the store has none
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
@@ -158,7 +160,6 @@ final class PartitionLog {
   private Audiences imported = Audiences.NONE; // see ImportedRanges
   private MessageBatch writing;
   private long tail;
-  private long keysFrom; // deduplication keys below this offset were evicted to save memory
   private boolean isDown = true;
 
   /** Whether the last attempt to recover the manifest or the open segment has failed. */
@@ -192,8 +193,6 @@ final class PartitionLog {
       TopicState topic,
       DedupWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
-    this.keyWindow = keyWindow;
-    this.keyMemory = new DedupMemory(id, keyWindow, HeapBudget.KEYS);
     this.deferrals = new DeferredAhead(DEFERRALS_MAX, HeapBudget.CHANNELS.of(id.topic()));
     this.context = context;
     this.shared = shared;
@@ -206,6 +205,7 @@ final class PartitionLog {
     this.isShared = !isEphemeral && shared.store().store().isShared();
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
     this.reserve = shared.reserve();
+    this.format = FormatInUse.of(context.getSystem());
     this.writer = isEphemeral ? null : shared.eventWriter().orElse(null);
     this.mayHaveStaleTombstone = writer != null && topic.isLive() && hasSiblings(topic);
     this.isOpenSegmentOurs = writer != null;
@@ -224,6 +224,7 @@ final class PartitionLog {
             "manifest",
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, leaderEpoch);
+    this.keys = new StoredKeys(this, keyWindow);
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
@@ -422,20 +423,36 @@ final class PartitionLog {
     }
     isResuming = false;
     Segment open = manifest.state().openSegment();
-    long storedTo = Math.max(recovered.nextOffset(), open.baseOffset());
+    tail = Math.max(isOpenSegmentMissing ? tail : 0, endOf(recovered));
     if (isOpenSegmentMissing) {
-      tail = Math.max(tail, storedTo);
       var unused = auditor.missing(open);
       recoverLater();
       return;
     }
-    tail = storedTo;
+    keys.recovered();
     recoveryRetries = 0;
     if (needsOwnSegment()) {
       roll();
     } else {
       isDown = false;
     }
+  }
+
+  /** The offset after the last message of the open segment, if this is its state. */
+  long endOf(SegmentState recovered) {
+    return Math.max(recovered.nextOffset(), manifest.state().openSegment().baseOffset());
+  }
+
+  /** Notes that the recovery cannot continue until the store can be read again. */
+  void keysUnreadable() {
+    isUnreadable = true;
+  }
+
+  /** Whether the manifest may contain what data format 6 has added. */
+  boolean hasFormat6() {
+    // A node that has just joined may not know the cluster's format yet.
+    return format.get().isAtLeast(DataFormat.V6)
+        || (latest != null && (latest.keyBlocks().next() > 0 || latest.waiting().isActive()));
   }
 
   boolean isOpenSegmentMissing() {
@@ -536,42 +553,27 @@ final class PartitionLog {
     return manifest.state().restores();
   }
 
-  KeyLog keys() {
-    return manifest
-        .state()
-        .keys()
-        .from(keysFrom)
-        .and(segmentState.keys())
-        // Another node may have raised the key limit beyond what this node can store.
-        .newest(
-            Math.min(keyWindow.keysMax(), eventBytesMax() / BrokerSettings.DEDUP_KEY_BYTES),
-            keyWindow.fromMillis(NodeClock.millis()));
+  /** The deduplication keys in the state of the open segment. */
+  KeyLog openKeys() {
+    return segmentState.keys();
   }
 
-  private int eventBytesMax() {
+  void dropOpenKeysBelow(long offset) {
+    if (openKeys().size() > 0 && openKeys().offset(0) < offset) {
+      segmentState = segmentState.withKeysFrom(offset);
+    }
+  }
+
+  int eventBytesMax() {
     return writer == null
         ? shared.plugins().eventBytesMax()
         : writer.eventBytesMax(id.manifestPersistenceId());
   }
 
-  /** Charges the deduplication keys to the memory budget, and evicts some if it is full. */
-  void countKeys() {
-    if (keyMemory.update(storedKeys())) {
-      keysFrom = keyWindow.keptFrom(tail);
-      segmentState = segmentState.withKeysFrom(keysFrom);
-      keyMemory.recount(storedKeys());
-    }
-  }
-
-  private long storedKeys() {
-    long inManifest = manifest.state() == null ? 0 : manifest.state().keys().size();
-    return inManifest + segmentState.keys().size();
-  }
-
   /** Returns the partition's memory to the node's budgets, because it has stopped. */
   void release() {
     cache.clear();
-    keyMemory.release();
+    keys.release();
     deferrals.release();
     tiering.stop();
   }
@@ -592,7 +594,8 @@ final class PartitionLog {
   /** The lowest offset to which a channel may be rewound. */
   long firstKept() {
     long first = ages().historyFrom(cleaner.deletingTo(), rules().retention().ageMillis());
-    return Math.min(tail, Math.max(first, firstOffset()));
+    long waiting = manifest.state().waiting().firstKept(); // even if a gap follows it
+    return Math.min(tail, Math.max(Math.min(first, waiting), firstOffset()));
   }
 
   BrokerException positionDeleted() {
@@ -703,6 +706,7 @@ final class PartitionLog {
         && isWritable()
         && leaderEpoch.isValid()
         && pendingStages == 0
+        && keys.isQuiet()
         && !manifest.isWriting()
         && !manifest.isInDoubt()
         && !cleaner.isDeleting();
@@ -717,6 +721,7 @@ final class PartitionLog {
     return isDown
         || !isIdle()
         || pendingStages > 0
+        || keys.isBusy()
         || manifest.isWriting()
         || manifest.isInDoubt()
         || cleaner.isDeleting();
@@ -740,12 +745,14 @@ final class PartitionLog {
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
-        keysFrom, snapshotSequenceNr, isOpenSegmentOurs && (writer != null || !hasLongReplay()));
+        keys.evictedTo(),
+        snapshotSequenceNr,
+        isOpenSegmentOurs && (writer != null || !hasLongReplay()));
   }
 
   /** Restores the state of a passivated partition. Call it before the log is recovered. */
   void resume(IdlePartition.Writes before) {
-    keysFrom = before.keysFrom();
+    keys.resume(before.keysFrom());
     snapshotSequenceNr = before.snapshotSequenceNr();
     isOpenSegmentOurs = before.isOpenSegmentOurs();
     isResuming = true;
@@ -774,7 +781,9 @@ final class PartitionLog {
     }
     String full = isEphemeral ? null : reserve.rejection(key);
     boolean fits = full == null || reserve.hasRoomForProgress(key, append, append.sizeBytes());
-    return fits ? sizeRejection(append) : full;
+    String rejection = fits ? sizeRejection(append) : full;
+    Optional<DedupKey> once = append.metadata().key();
+    return rejection == null && once.isPresent() ? keys.rejection(once.get()) : rejection;
   }
 
   String missingRejection() {
@@ -958,9 +967,9 @@ final class PartitionLog {
       Incident.RESTORE.report();
     }
     events.add(new ManifestEvent.SegmentOpened(number, base));
-    KeyLog keys = keys();
-    if (keys.size() > 0 || manifest.state().keys().size() > 0) {
-      events.add(new ManifestEvent.PublishKeysKept(keys));
+    KeyLog kept = keys.forManifest();
+    if (kept.size() > 0 || manifest.state().keys().size() > 0) {
+      events.add(new ManifestEvent.PublishKeysKept(kept));
     }
     return events;
   }
@@ -1067,8 +1076,7 @@ final class PartitionLog {
   void housekeep() {
     forgetDeferrals();
     audiences = audiences.from(isEphemeral ? cachedFrom() : oldestOffset);
-    keyWindow.evict(NodeClock.millis());
-    countKeys();
+    keys.housekeep(!isFrozen());
     if (isEphemeral || isDown || isFrozen()) {
       return;
     }
@@ -1100,6 +1108,7 @@ final class PartitionLog {
       return;
     }
     List<String> listed = new ArrayList<>(cursors);
+    listed.addAll(hasFormat6() ? keys.persistenceIds() : List.of());
     Stream.concat(manifest.state().segments().stream(), manifest.state().replaced().stream())
         .forEach(each -> listed.add(id.segmentPersistenceId(each.number())));
     if (isShared && writer != null && hasSiblings(topic)) {

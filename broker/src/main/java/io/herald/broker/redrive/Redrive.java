@@ -191,7 +191,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
    */
   static DedupKey key(TopicName deadLetterTopic, Seeks seeks, long letterId) {
     long generation = seeks.generation(MessageId.offset(letterId));
-    return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation);
+    return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation).asAutomatic();
   }
 
   /** Publishes a batch atomically, or message by message if it contains a duplicate. */

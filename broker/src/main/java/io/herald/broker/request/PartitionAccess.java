@@ -8,6 +8,7 @@ import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.MissingSegment;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.PartitionId;
@@ -43,6 +44,12 @@ public interface PartitionAccess {
 
   /** The first offset that channels may not read yet. Pausing the topic keeps it from advancing. */
   long releasedTo();
+
+  /** The messages that are withheld from the channels, or kept for the first durable one. */
+  OffsetRanges waiting();
+
+  /** The number of messages that wait in the topic, as opposed to its channels. */
+  long depth();
 
   Set<ChannelName> channels();
 

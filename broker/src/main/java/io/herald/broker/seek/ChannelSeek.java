@@ -149,7 +149,7 @@ public final class ChannelSeek {
     return find(topic, target, PartitionRequest.ALL)
         .thenCompose(
             found ->
-                previewCreation(topic, found, policy)
+                previewCreation(topic, channel, found, policy)
                     .thenCompose(
                         effect ->
                             policy == DiscardPolicy.DRY_RUN
@@ -160,9 +160,14 @@ public final class ChannelSeek {
   }
 
   private CompletionStage<Effect> previewCreation(
-      TopicName topic, Found found, DiscardPolicy policy) {
+      TopicName topic, ChannelName channel, Found found, DiscardPolicy policy) {
+    boolean keepsAll = channel.isEphemeral() && !topic.isEphemeral(); // for the first durable one
     long skipped =
-        found.answers().as(Position.class).values().stream().mapToLong(Position::skipped).sum();
+        keepsAll
+            ? 0
+            : found.answers().as(Position.class).values().stream()
+                .mapToLong(Position::skipped)
+                .sum();
     return check(topic, new DescribeUndo(Optional.empty(), PartitionRequest.ALL), skipped, policy)
         .thenCombine(
             broker.ask(topic, new PreviewReplay(Optional.empty(), found.destinations())),

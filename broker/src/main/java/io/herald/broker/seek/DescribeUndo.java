@@ -50,7 +50,7 @@ public record DescribeUndo(Optional<ChannelName> channel, int partition)
           access.visit(channel.get(), replyTo, (of, seen) -> seen.complete(of.ledger().ackFloor()));
       access.when(floor, replyTo, oldest -> describe(access, oldest, replyTo));
     } else {
-      long heldFrom = Math.max(access.releasedTo(), access.firstOffset());
+      long heldFrom = access.waiting().isEmpty() ? access.tail() : access.waiting().start(0);
       access.<Long>visitAll(
           replyTo,
           (name, of, seen) -> seen.complete(of.ledger().ackFloor()),

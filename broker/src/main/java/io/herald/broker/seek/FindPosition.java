@@ -7,7 +7,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
-import io.herald.persistence.partition.Restores;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.topic.TopicSpec;
 import java.time.Instant;
 import java.util.Optional;
@@ -42,10 +42,8 @@ public record FindPosition(SeekTarget target, int partition)
     boolean awaitsChannel = access.channels().isEmpty() && !access.topic().paused();
     long end = awaitsChannel ? access.tail() : access.releasedTo();
     int index = access.id().index();
-    long heldFrom = Math.max(access.releasedTo(), access.firstOffset());
-    Restores restores = access.restores();
-    LongUnaryOperator heldBelow =
-        offset -> offset > heldFrom ? restores.count(heldFrom, offset) : 0;
+    OffsetRanges waiting = access.waiting();
+    LongUnaryOperator heldBelow = offset -> waiting.within(0, offset).offsetCount();
     access.when(find(access.history(), index, end, heldBelow), replyTo, replyTo::answer);
   }
 

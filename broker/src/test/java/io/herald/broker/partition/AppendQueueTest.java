@@ -179,13 +179,13 @@ class AppendQueueTest {
   }
 
   @Test
-  void theOldestKeyIsEvictedWhenThereAreTooMany() {
+  void theOldestAutomaticKeyIsEvictedWhenThereAreTooMany() {
     for (String key : List.of("a", "b", "c", "d")) {
-      append(1, -1, once(key));
+      append(1, -1, once(DedupKey.AUTOMATIC_PREFIX + key));
     }
     store(100, 1);
-    append(1, -1, once("a"));
-    append(1, -1, once("d"));
+    append(1, -1, once(DedupKey.AUTOMATIC_PREFIX + "a"));
+    append(1, -1, once(DedupKey.AUTOMATIC_PREFIX + "d"));
     MessageBatch batch = store(104, 2);
     assertThat(batch.count()).as("a is new").isEqualTo(1);
     assertThat(batch.metadata().keys().keptFrom()).as("of b").isEqualTo(101);

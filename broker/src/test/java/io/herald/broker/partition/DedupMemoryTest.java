@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.delivery.DedupTable;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.persistence.partition.PartitionId;
@@ -12,26 +13,69 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class DedupMemoryTest {
-  private static final int KEY_BYTES = DedupMemory.WINDOW_BYTES + DedupMemory.STORED_BYTES;
+  private static final int KEY_BYTES = DedupMemory.AUTOMATIC_BYTES;
   private static final int KEYS = 100_000;
 
   private final HeapBudget budget = new HeapBudget("keys", (long) KEYS * KEY_BYTES);
 
+  private final HeapBudget chosen = new HeapBudget("keys", (long) KEYS * DedupTable.KEY_BYTES);
+
   private final class Partition {
     final DedupWindow window = new DedupWindow(1000, KEYS, age -> true);
-    final DedupMemory memory =
-        new DedupMemory(new PartitionId(new TopicName("orders"), 1, 0), window, budget);
+    final DedupMemory memory;
+    long tail;
+
+    Partition() {
+      this("orders");
+    }
+
+    Partition(String topic) {
+      memory = new DedupMemory(new PartitionId(new TopicName(topic), 1, 0), window, chosen, budget);
+    }
+
+    /** Publishes chosen keys until one is rejected, and returns the number of keys. */
+    int flood(long millis) {
+      while (memory.hasRoom()) {
+        window.add(new DedupKey(1, tail), tail++, millis);
+        count();
+      }
+      return window.size();
+    }
 
     void publish(int key) {
-      window.add(new DedupKey(0, key), key, 0);
+      window.add(new DedupKey(0, key).asAutomatic(), key, 0);
       count();
     }
 
     void count() {
-      if (memory.update(window.size())) {
-        memory.recount(window.size());
+      memory.recount(0, window.automatic().size());
+      if (memory.evict()) {
+        memory.recount(0, window.automatic().size());
       }
     }
+  }
+
+  @Test
+  void aFloodOfKeysIsRejectedAndLeavesRoomForOtherTopics() {
+    Partition flooded = new Partition("flooded");
+    assertThat(flooded.flood(0)).isEqualTo(KEYS / 5 * 4);
+    assertThat(flooded.window.find(new DedupKey(1, 0), 1000)).isZero();
+    assertThat(flooded.memory.rejection()).contains("not stored", "retry");
+    assertThat(new Partition("other").flood(0)).isEqualTo(KEYS / 25 * 4);
+
+    flooded.window.evict(1001);
+    flooded.count();
+    assertThat(flooded.memory.hasRoom()).isTrue();
+  }
+
+  @Test
+  void automaticKeysTakeNoRoomFromChosenOnes() {
+    Partition partition = new Partition();
+    IntStream.range(0, 2 * KEYS).forEach(partition::publish);
+    partition.tail = 2 * KEYS;
+    partition.flood(0);
+    assertThat(partition.window.chosen().size()).isEqualTo(KEYS / 5 * 4);
+    partition.memory.release();
   }
 
   @Test
@@ -39,7 +83,7 @@ class DedupMemoryTest {
     List<Partition> all = IntStream.range(0, 200).mapToObj(n -> new Partition()).toList();
     for (Partition partition : all) {
       for (int key = 0; key < 5000; key++) {
-        partition.window.add(new DedupKey(0, key), key, 0);
+        partition.window.add(new DedupKey(0, key).asAutomatic(), key, 0);
       }
       partition.count();
     }

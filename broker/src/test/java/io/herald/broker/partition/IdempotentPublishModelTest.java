@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
-import io.herald.broker.delivery.DedupWindow;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -109,7 +108,7 @@ class IdempotentPublishModelTest {
     }
     PublishMetadata metadata = PublishMetadata.of("10.0.0." + random.nextInt(3));
     if (random.nextInt(5) > 0) {
-      metadata = metadata.once(new DedupKey(random.nextInt(keysUsed), 7));
+      metadata = metadata.once(new DedupKey(random.nextInt(keysUsed), 7).asAutomatic());
     }
     Append append =
         new Append(++lastToken, frames, count, count, Deferrals.NONE, metadata, publisher.getRef());
@@ -220,7 +219,6 @@ class IdempotentPublishModelTest {
 
   private void roll() {
     store.roll(now);
-    queue.recovered(store.keys(now), now);
   }
 
   private void crash() {
@@ -232,8 +230,6 @@ class IdempotentPublishModelTest {
   /** Recovers a fresh partition from the stored state. */
   private void recover() {
     store.recover();
-    DedupWindow window = new DedupWindow(windowMillis, keysMax, age -> true);
-    queue = new AppendQueue(0, 20 * (MessageFrame.HEADER_BYTES + 1), window);
-    queue.recovered(store.keys(now), now);
+    queue = new AppendQueue(0, 20 * (MessageFrame.HEADER_BYTES + 1), store.recoveredWindow(now));
   }
 }

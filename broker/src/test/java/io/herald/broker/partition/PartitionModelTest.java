@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
-import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
 import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
@@ -236,12 +235,10 @@ class PartitionModelTest {
 
   private void roll() {
     store.roll(now);
-    queue.recovered(store.keys(now), now);
   }
 
   private void recoverQueue() {
-    queue = new AppendQueue(0, 20 * FRAME, new DedupWindow(windowMillis, KEYS_MAX, age -> true));
-    queue.recovered(store.keys(now), now);
+    queue = new AppendQueue(0, 20 * FRAME, store.recoveredWindow(now));
   }
 
   // ---- retention, as the partition does it

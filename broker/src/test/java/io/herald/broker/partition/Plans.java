@@ -9,12 +9,14 @@ import io.herald.broker.partition.SegmentPlanner.Log;
 import io.herald.broker.partition.SegmentPlanner.Plan;
 import io.herald.broker.partition.SegmentPlanner.Rules;
 import io.herald.persistence.partition.Audiences;
+import io.herald.persistence.partition.KeyBlocks;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
+import io.herald.persistence.partition.WaitingBacklog;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -37,7 +39,9 @@ final class Plans {
         0,
         false,
         Map.of(),
-        Audiences.NONE);
+        Audiences.NONE,
+        KeyBlocks.NONE,
+        WaitingBacklog.NONE);
   }
 
   static Log log(ManifestState manifest, long tail, long openBytes, long now, long copyBytesMax) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.history.Retention;
 import io.herald.persistence.partition.Audiences;
+import io.herald.persistence.partition.KeyBlocks;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -11,6 +12,7 @@ import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentTimes;
+import io.herald.persistence.partition.WaitingBacklog;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -34,7 +36,9 @@ class RetentionTest {
           0,
           false,
           Map.of(),
-          Audiences.NONE);
+          Audiences.NONE,
+          KeyBlocks.NONE,
+          WaitingBacklog.NONE);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

@@ -2,6 +2,7 @@ package io.herald.broker.partition;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.broker.delivery.DedupWindow;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.KeyLog;
@@ -97,8 +98,22 @@ final class StoredPartition {
   }
 
   /** The deduplication keys to retain. */
-  KeyLog keys(long nowMillis) {
-    return manifest.keys().and(segment.keys()).newest(keysMax, nowMillis - windowMillis);
+  private KeyLog keys(long nowMillis) {
+    return manifest
+        .keys()
+        .and(segment.keys())
+        .newest(keysMax)
+        .where((offset, millis, key) -> millis >= nowMillis - windowMillis);
+  }
+
+  /** A window with the stored keys, as a partition has after a restart. */
+  DedupWindow recoveredWindow(long nowMillis) {
+    DedupWindow window = new DedupWindow(windowMillis, keysMax, age -> true);
+    KeyLog keys = keys(nowMillis);
+    for (int n = 0; n < keys.size(); n++) {
+      window.add(keys.key(n), keys.offset(n), keys.millis(n));
+    }
+    return window;
   }
 
   /** Seals the open segment and opens another. */

@@ -99,7 +99,7 @@ class WrongClockTest {
   }
 
   private boolean isRepeat(String key) {
-    PublishMetadata once = PublishMetadata.UNKNOWN.once(DedupKey.of(key));
+    PublishMetadata once = PublishMetadata.UNKNOWN.once(DedupKey.of(key).asAutomatic());
     return world.expectAppended(world.append(0, List.of(key), once)).isDuplicate();
   }
 

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.Producer;
 import io.herald.client.Publication;
+import io.herald.protocol.message.DedupKey;
 import java.io.IOException;
 import java.io.Serializable;
 import java.security.MessageDigest;
@@ -192,7 +193,7 @@ final class TopicWrite implements Write, BatchWrite, StreamingWrite {
 
     Writer(QueryOptions options, Columns columns, String keyPrefix) {
       this.columns = columns;
-      this.keyPrefix = keyPrefix;
+      this.keyPrefix = DedupKey.AUTOMATIC_PREFIX + keyPrefix;
       this.topic = options.get("topic", "");
       Producer.Builder builder = Producer.builder().settings(options.settings());
       Optional.of(options.get("brokers", ""))

@@ -59,15 +59,19 @@ public final class HeapBudget {
   private static final String COMMON_OWNER = "clients without a topic";
 
   /** Topics, partitions and channels, excluding their messages. */
-  public static final HeapBudget TOPICS =
-      share("topics", 19, () -> -HeapBudget.CONNECTIONS.borrowedBytes());
+  public static final HeapBudget TOPICS = share("topics", 19, () -> -lentBytes());
 
   /** NSQ connections and their subscriptions. They can borrow the unused topic budget. */
-  public static final HeapBudget CONNECTIONS = share("connections", 2, TOPICS::freeBytes);
+  public static final HeapBudget CONNECTIONS =
+      share("connections", 2, () -> unusedTopicBytes(HeapBudget.KEYS.borrowedBytes()));
 
-  /** Deduplication keys. They can borrow half of the unused topic budget. */
+  /** The deduplication keys that publishers choose. They can borrow most of what is left. */
   public static final HeapBudget KEYS =
-      share("keys", 2, () -> Math.max(0, TOPICS.freeBytes() - CONNECTIONS.borrowedBytes()) / 2);
+      share("keys", 1, () -> unusedTopicBytes(CONNECTIONS.borrowedBytes()) / 4 * 3);
+
+  /** Generated deduplication keys. They are evicted when others need what they have borrowed. */
+  public static final HeapBudget AUTOMATIC_KEYS =
+      share("automatic_keys", 1, () -> unusedTopicBytes(lentBytes()) / 4);
 
   /** Input from clients, and responses that they have not read; see {@link ClientMemory}. */
   public static final HeapBudget CLIENTS = share("clients", 12, () -> 0);
@@ -179,6 +183,15 @@ public final class HeapBudget {
         COMMON_OWNER);
   }
 
+  /** What {@link #TOPICS} has lent, and cannot take back. */
+  private static long lentBytes() {
+    return CONNECTIONS.borrowedBytes() + KEYS.borrowedBytes();
+  }
+
+  private static long unusedTopicBytes(long lentToOthers) {
+    return Math.max(0, TOPICS.freeBytes() - lentToOthers);
+  }
+
   private Pool pool() {
     return pool.get();
   }
@@ -189,6 +202,7 @@ public final class HeapBudget {
         TOPICS,
         CONNECTIONS,
         KEYS,
+        AUTOMATIC_KEYS,
         CLIENTS,
         DELIVERIES,
         CHANNELS,

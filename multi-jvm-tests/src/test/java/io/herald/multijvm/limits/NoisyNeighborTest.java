@@ -79,6 +79,7 @@ class NoisyNeighborTest {
             "topics",
             "connections",
             "keys",
+            "automatic_keys",
             "clients",
             "deliveries",
             "channels",
@@ -142,8 +143,11 @@ class NoisyNeighborTest {
         .doesNotContain("noisy");
     Await.until(
         "it is logged", () -> node.logged(NO_ROOM).toString().contains("user is topic noisy"));
-    publishEach(noisy(), 40_000, n -> "noisy once=" + n);
-    awaitUsed("keys", 0.9);
+    publishEach(noisy(), 50_000, n -> "noisy once=herald.auto." + n);
+    awaitUsed("automatic_keys", 0.9);
+    assertThatThrownBy(() -> publishEach(noisy(), 1_000_000, n -> "noisy once=" + n))
+        .hasMessageContaining("too many deduplication keys, so this message is not stored");
+    publishEach(noisy(), 500, n -> "noisy once=" + n);
     theQuietTenantWorks();
   }
 

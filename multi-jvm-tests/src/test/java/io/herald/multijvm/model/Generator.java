@@ -183,7 +183,7 @@ final class Generator {
               25,
               "",
               "{PUB|MPUB|/mpub} T count=3 once=true {low=true|} " + KEY,
-              "republish T"),
+              "{||||||||PUB T batches=1100 pipelined=true once=true;}republish T"),
           feature(
               "order",
               45,

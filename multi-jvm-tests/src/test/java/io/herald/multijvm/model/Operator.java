@@ -269,7 +269,7 @@ final class Operator {
       topic.reshapes.add(call);
       line += step.number("partition", 0);
     } else if (step.channel().isEmpty()) { // SUB
-      topic.hadEphemeralChannel = true;
+      topic.ephemeralChannels.add(call);
       line += "tail#ephemeral";
     } else {
       ChannelHistory channel = run.channel(step);

@@ -25,8 +25,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Random;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
@@ -86,7 +87,7 @@ final class Publisher {
 
   private final Run run;
   private final AtomicInteger numbers = new AtomicInteger(1);
-  private final Map<TopicHistory, Batch> lastIdempotent = new ConcurrentHashMap<>();
+  private final Queue<Batch> idempotent = new ConcurrentLinkedQueue<>();
 
   Publisher(Run run) {
     this.run = run;
@@ -125,15 +126,25 @@ final class Publisher {
   private void end(Batch batch, Result result) {
     if (result.outcome() == Outcome.OK) {
       acknowledged(batch, HexFormat.fromHexDigitsToLong(result.id()));
+      if (batch.step().is("once")) {
+        idempotent.add(batch);
+      }
     }
     run.end(batch.first().publish, result.outcome());
     run.tally.count(batch.step().verb(), result.outcome() == Outcome.OK);
   }
 
-  /** Sends a topic's last idempotent publish again, which must not be stored twice. */
+  /**
+   * Sends a topic's oldest and newest idempotent publishes within the window again. They must not
+   * be stored twice, however many keys came between them.
+   */
   void republish(Step step) throws Exception {
-    Batch batch = lastIdempotent.get(run.topic(step));
-    if (batch != null && isKeyKnown(batch)) {
+    List<Batch> known =
+        idempotent.stream()
+            .filter(each -> each.topic() == run.topic(step) && isKeyKnown(each))
+            .toList();
+    for (Batch batch :
+        known.size() < 2 ? known : List.of(known.get(0), known.get(known.size() - 1))) {
       Result result = send(batch);
       if (result.outcome() == Outcome.OK) {
         acknowledged(batch, HexFormat.fromHexDigitsToLong(result.id()));
@@ -149,9 +160,6 @@ final class Publisher {
             Invariant.I12_ATOMIC, "%s is also stored as %016x".formatted(message, id));
       }
       message.id = id++;
-    }
-    if (batch.step().is("once")) {
-      lastIdempotent.put(batch.topic(), batch);
     }
   }
 

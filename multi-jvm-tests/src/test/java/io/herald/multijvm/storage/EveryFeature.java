@@ -119,10 +119,22 @@ final class EveryFeature {
     writeSealedRedrive();
     writeDelays(4);
     writeSnapshots();
+    writeKeysForFirstChannel();
     if (hasFiles) {
       await("/topic/describe?topic=compressed", json -> json.get("disk_bytes").asInt() < 1 << 20);
       await("/topic/describe?topic=archived", json -> json.get("archived_bytes").asInt() > 0);
     }
+  }
+
+  /** Enough keys for a key block, with messages that an ephemeral channel has seen. */
+  private void writeKeysForFirstChannel() throws Exception {
+    http.change("/topic/create?topic=tailed");
+    for (int n = 0; n < 1100; n++) {
+      post("/pub?topic=tailed&once=" + n, "x");
+    }
+    http.change("/channel/create?topic=tailed&channel=tail%23ephemeral");
+    http.change("/channel/delete?topic=tailed&channel=tail%23ephemeral");
+    queries.add("/topic/describe?topic=tailed");
   }
 
   private void writeSettings() throws Exception {
@@ -330,6 +342,9 @@ final class EveryFeature {
     if (recorded.containsKey("/topic/describe?topic=addressed")) {
       consume("addressed", "redriven", "0", "1", "2", "3");
       consumeFrom("addressed", "other", "0", "1", "2", "3");
+    }
+    if (recorded.containsKey("/topic/describe?topic=tailed")) {
+      assertThat(send("/pub?topic=tailed&once=0", "x").header("Herald-Duplicate")).contains("true");
     }
     useData();
   }

@@ -108,7 +108,10 @@ public final class LocalBackupPart implements BackupPart {
         noteBaselines();
         pinAll(LogKind.PROGRESS);
       }
-      case MESSAGES -> hasLostMessages = pinPartitions();
+      case MESSAGES -> {
+        hasLostMessages = pinPartitions();
+        pinAll(LogKind.KEYS); // afterward, so that every block that a manifest lists is included
+      }
       case TOPICS -> pinAll(LogKind.TOPIC);
     }
     replica.checkIsComplete();

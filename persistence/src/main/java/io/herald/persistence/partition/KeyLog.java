@@ -7,6 +7,7 @@ import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import java.util.Arrays;
+import java.util.stream.IntStream;
 
 /**
  * Deduplication keys in ascending offset order, each with the offset and time of the first message
@@ -90,7 +91,7 @@ public final class KeyLog {
     int begin = from;
     int end = to;
     if (shared.used != to || (to + 1) * LONGS > shared.longs.length) {
-      target = new Shared(Math.max(CAPACITY_MIN, 2 * size()));
+      target = new Shared(capacityFor(size()));
       System.arraycopy(shared.longs, from * LONGS, target.longs, 0, size() * LONGS);
       begin = 0;
       end = size();
@@ -115,6 +116,16 @@ public final class KeyLog {
     return both;
   }
 
+  /** The offset after that of the newest key; 0 if there is none. */
+  public long endOffset() {
+    return size() == 0 ? 0 : offset(size() - 1) + 1;
+  }
+
+  /** The latest publish time of any key; 0 if there is none. */
+  public long lastMillis() {
+    return IntStream.range(0, size()).mapToLong(this::millis).max().orElse(0);
+  }
+
   /** The keys of messages at or after {@code offset}. */
   public KeyLog from(long offset) {
     int first = from;
@@ -124,13 +135,40 @@ public final class KeyLog {
     return since(first);
   }
 
-  /** The newest keys, at most {@code max}, excluding any published before {@code fromMillis}. */
-  public KeyLog newest(int max, long fromMillis) {
-    int first = Math.max(from, to - max);
-    while (first < to && shared.longs[first * LONGS + 1] < fromMillis) {
-      first++;
+  /** The newest keys, at most {@code max}. */
+  public KeyLog newest(int max) {
+    return since(Math.max(from, to - max));
+  }
+
+  /** The oldest keys, at most {@code max}. */
+  public KeyLog oldest(int max) {
+    return max >= size() ? this : new KeyLog(shared, from, from + max);
+  }
+
+  /** A condition on a key, its offset and its publish time. */
+  public interface Filter {
+    boolean accepts(long offset, long millis, DedupKey key);
+  }
+
+  /** The keys that a filter accepts. */
+  public KeyLog where(Filter filter) {
+    int[] accepted =
+        IntStream.range(0, size())
+            .filter(n -> filter.accepts(offset(n), millis(n), key(n)))
+            .toArray();
+    if (accepted.length == size()) {
+      return this;
     }
-    return since(first);
+    Shared copy = new Shared(accepted.length);
+    for (int n : accepted) {
+      System.arraycopy(shared.longs, (from + n) * LONGS, copy.longs, copy.used++ * LONGS, LONGS);
+    }
+    return new KeyLog(copy, 0, copy.used);
+  }
+
+  /** Leaves little unused room, because the keys of all partitions may be millions. */
+  private static int capacityFor(int size) {
+    return size + Math.max(CAPACITY_MIN, size / 4);
   }
 
   private KeyLog since(int first) {
@@ -141,10 +179,10 @@ public final class KeyLog {
     if (size == 0) {
       return EMPTY;
     }
-    if (shared.longs.length / LONGS / 4 <= Math.max(CAPACITY_MIN, size)) {
+    if (shared.longs.length / LONGS / 2 <= Math.max(CAPACITY_MIN, size)) {
       return new KeyLog(shared, first, to);
     }
-    Shared smaller = new Shared(2 * size); // a few keys must not keep a large array alive
+    Shared smaller = new Shared(capacityFor(size)); // a few keys must not keep a large array alive
     System.arraycopy(shared.longs, first * LONGS, smaller.longs, 0, size * LONGS);
     smaller.used = size;
     return new KeyLog(smaller, 0, size);
@@ -168,10 +206,11 @@ public final class KeyLog {
   }
 
   private static KeyLog read(VarintReader in) {
-    KeyLog keys = EMPTY;
+    int count = in.count(KEY_BYTES);
+    KeyLog keys = new KeyLog(new Shared(count), 0, 0);
     long offset = 0;
     long millis = 0;
-    for (int left = in.count(KEY_BYTES); left > 0; left--) {
+    for (int left = count; left > 0; left--) {
       offset += in.unsigned();
       millis += in.signed();
       keys = keys.with(offset, millis, new DedupKey(in.fixed(), in.fixed()));

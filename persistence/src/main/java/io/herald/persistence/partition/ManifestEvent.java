@@ -30,8 +30,14 @@ public sealed interface ManifestEvent {
       Audiences audiences)
       implements ManifestEvent {}
 
-  /** Replaces the stored deduplication keys with the unexpired keys of all sealed segments. */
+  /** Replaces the deduplication keys of the manifest, or of a key block, whose only event it is. */
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
+
+  /** Replaces the list of key blocks. Since format 6. */
+  record KeyBlocksChanged(KeyBlocks blocks) implements ManifestEvent {}
+
+  /** Replaces what the partition owes its first durable channel. Since format 6. */
+  record BacklogChanged(WaitingBacklog backlog) implements ManifestEvent {}
 
   /**
    * A compaction is about to write segment {@code segment}; 0 means that none is in progress. Any

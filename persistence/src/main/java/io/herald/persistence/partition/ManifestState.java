@@ -30,7 +30,7 @@ import java.util.function.UnaryOperator;
  * @param segments sorted by offset; only the last may be open
  * @param channels each channel's start offset
  * @param heldFrom messages at or after this offset are withheld from channels; −1 if none are
- * @param keys deduplication keys of messages in sealed segments, as of the last seal
+ * @param keys deduplication keys that are neither in a key block nor only in the open segment
  * @param droppedTo messages below this offset are no longer delivered, whether finished or not; 0
  *     if none were dropped
  * @param replaced obsolete segments whose data has not been deleted yet. An open segment here is
@@ -40,6 +40,9 @@ import java.util.function.UnaryOperator;
  * @param isUncompressed whether the topic has {@code compression=none}
  * @param closed the start offsets of deleted channels whose cursors may still be in the store
  * @param audiences the messages in sealed segments that are for a single channel
+ * @param keyBlocks where the older deduplication keys are; since format 6
+ * @param waiting the messages below {@code heldFrom} that wait for a durable channel; since format
+ *     6
  */
 public record ManifestState(
     long firstOffset,
@@ -54,7 +57,9 @@ public record ManifestState(
     long revision,
     boolean isUncompressed,
     Map<ChannelName, Long> closed,
-    Audiences audiences) {
+    Audiences audiences,
+    KeyBlocks keyBlocks,
+    WaitingBacklog waiting) {
 
   public static final ManifestState EMPTY =
       new ManifestState(
@@ -70,7 +75,9 @@ public record ManifestState(
           0,
           false,
           Map.of(),
-          Audiences.NONE);
+          Audiences.NONE,
+          KeyBlocks.NONE,
+          WaitingBacklog.NONE);
 
   /**
    * Only this many of the newest segments keep their full offset index, which takes 4 KiB of heap
@@ -153,6 +160,12 @@ public record ManifestState(
     }
     if (event instanceof PublishKeysKept kept) {
       return with(next -> next.keys = kept.keys());
+    }
+    if (event instanceof ManifestEvent.KeyBlocksChanged changed) {
+      return with(next -> next.keyBlocks = changed.blocks());
+    }
+    if (event instanceof ManifestEvent.BacklogChanged changed) {
+      return with(next -> next.waiting = changed.backlog());
     }
     if (event instanceof ChannelOpened opened) {
       return channelOpened(opened);
@@ -374,7 +387,9 @@ public record ManifestState(
         next.revision,
         next.isUncompressed,
         next.closed,
-        next.audiences);
+        next.audiences,
+        next.keyBlocks,
+        next.waiting);
   }
 
   /** A mutable copy of this state, from which the next state is built. */
@@ -392,5 +407,7 @@ public record ManifestState(
     boolean isUncompressed = isUncompressed();
     Map<ChannelName, Long> closed = closed();
     Audiences audiences = audiences();
+    KeyBlocks keyBlocks = keyBlocks();
+    WaitingBacklog waiting = waiting();
   }
 }

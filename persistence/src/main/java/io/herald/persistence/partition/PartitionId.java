@@ -44,6 +44,11 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return "timeline|" + suffix() + "|" + channel + "|" + Long.toHexString(startOffset);
   }
 
+  /** The persistence ID of a block of deduplication keys; see {@link KeyBlocks}. */
+  public String keysPersistenceId(long block) {
+    return "keys|" + suffix() + "|" + block;
+  }
+
   /** The persistence ID of the deletion marker, which archiving and disaster recovery check. */
   public String tombstonePersistenceId() {
     return TOMBSTONE + suffix();
@@ -53,7 +58,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return persistenceId.startsWith(TOMBSTONE);
   }
 
-  /** Extracts the partition from a manifest, segment, cursor, timeline or tombstone ID. */
+  /** Extracts the partition from a manifest, segment, cursor, timeline, keys or tombstone ID. */
   public static PartitionId of(String persistenceId) {
     String[] names = persistenceId.split("\\|", -1);
     return new PartitionId(

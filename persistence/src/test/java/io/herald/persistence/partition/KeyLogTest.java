@@ -51,10 +51,11 @@ class KeyLogTest {
     KeyLog log = log(0, 50);
     assertThat(offsets(log.from(48))).containsExactly(48L, 49L);
     assertThat(log.from(50)).isEqualTo(KeyLog.EMPTY);
-    assertThat(offsets(log.newest(2, 0))).containsExactly(48L, 49L);
-    assertThat(offsets(log.newest(100, 1049))).containsExactly(49L);
-    assertThat(log.newest(100, 1050)).isEqualTo(KeyLog.EMPTY);
-    assertThat(log.newest(0, 0)).isEqualTo(KeyLog.EMPTY);
+    assertThat(offsets(log.newest(2))).containsExactly(48L, 49L);
+    assertThat(offsets(log.oldest(2))).containsExactly(0L, 1L);
+    assertThat(offsets(log.where((offset, millis, key) -> offset == 3 || millis >= 1049)))
+        .containsExactly(3L, 49L);
+    assertThat(log.newest(0)).isEqualTo(KeyLog.EMPTY);
     assertThat(offsets(log.from(49).with(50, 1050, DedupKey.of("x")))).containsExactly(49L, 50L);
   }
 

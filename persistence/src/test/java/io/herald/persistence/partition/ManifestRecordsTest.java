@@ -75,6 +75,11 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry("MessagesHeld", new MessagesHeld(BASE + 9)),
         Map.entry("CompressionChanged", new ManifestEvent.CompressionChanged(true)),
         Map.entry("MessagesReleased", MessagesReleased.INSTANCE),
+        Map.entry(
+            "KeyBlocksChanged", new ManifestEvent.KeyBlocksChanged(KeyBlocks.NONE.with(KEYS))),
+        Map.entry(
+            "BacklogChanged",
+            new ManifestEvent.BacklogChanged(WaitingBacklog.NONE.keeping(BASE, BASE + 9))),
         Map.entry("PublishKeysKept", new PublishKeysKept(KEYS)),
         Map.entry(
             "MessagesDiscarded", new ManifestEvent.MessagesDiscarded(BASE + 9, 1_800_000_000_000L)),
@@ -102,7 +107,9 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 0,
                 false,
                 Map.of(),
-                Audiences.NONE)),
+                Audiences.NONE,
+                KeyBlocks.NONE,
+                WaitingBacklog.NONE)),
         Map.entry(
             "SegmentState",
             new SegmentState(

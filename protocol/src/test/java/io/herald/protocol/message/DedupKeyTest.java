@@ -23,9 +23,20 @@ class DedupKeyTest {
   }
 
   @Test
+  void anAutomaticKeyIsRecognizedAndEqualsTheSameKeyWithoutTheMark() {
+    DedupKey key = DedupKey.of("order-17");
+    assertThat(key.isAutomatic()).isFalse();
+    assertThat(key.ofPart("1").isAutomatic()).isFalse();
+    assertThat(DedupKey.of("herald.auto.17").isAutomatic()).isTrue();
+    assertThat(key.asAutomatic().ofPart("1").isAutomatic()).isTrue();
+    assertThat(key.asAutomatic()).isEqualTo(key).hasSameHashCodeAs(key);
+  }
+
+  @Test
   void aKeyIsAPrefixOfItsDigest() {
     // echo -n order-17 | sha256sum
     assertThat(DedupKey.of("order-17"))
-        .isEqualTo(new DedupKey(0x72a90ea3da8b5dd0L, 0x1bde2f27314e02e2L));
+        .extracting(DedupKey::high, DedupKey::low)
+        .containsExactly(0x72a90ea3da8b5dd0L, 0x1bde2f27314e02e2L);
   }
 }

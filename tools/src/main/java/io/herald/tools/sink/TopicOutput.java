@@ -13,6 +13,7 @@ import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.client.TlsFiles;
 import io.herald.common.tls.CertificateExpiry;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.VisitedSites;
 import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Fault;
@@ -236,7 +237,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
               item.body(),
               Duration.ZERO,
               item.key(),
-              once ? item.topic() + ":" + item.id() : "",
+              once ? DedupKey.AUTOMATIC_PREFIX + item.topic() + ":" + item.id() : "",
               headers(item, destination),
               keepsTime ? Math.max(0, item.timestampNanos()) : 0));
     } catch (IllegalArgumentException e) { // such as an empty message

@@ -50,8 +50,8 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
   private static final Logger LOG = LoggerFactory.getLogger(TopicInput.class);
 
   /**
-   * Enough for 300,000 messages/s at a round trip of 200 ms, and fewer than the deduplication keys
-   * that a partition keeps by default.
+   * Enough for 300,000 messages/s at a round trip of 200 ms, and fewer than the automatic
+   * deduplication keys that a partition keeps by default.
    */
   private static final int PIPE_IN_FLIGHT = 65_536;
 

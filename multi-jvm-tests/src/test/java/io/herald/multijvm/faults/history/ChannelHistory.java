@@ -92,8 +92,7 @@ public final class ChannelHistory {
                         false,
                         message.publish.begin,
                         each == this ? creation.begin - 1 : creation.end()));
-    return Effect.CERTAIN.certainIf(
-        isFirst && !topic.hadEphemeralChannel && topic.holds(message, creation));
+    return Effect.CERTAIN.certainIf(isFirst && topic.keepsForFirstChannel(message, creation));
   }
 
   public void delete(Call call, boolean isCertain) {

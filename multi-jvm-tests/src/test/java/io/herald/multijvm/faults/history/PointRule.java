@@ -31,10 +31,9 @@ public final class PointRule {
           !held.contains(message.number)
               && isAcknowledged(message)
               && message.publish.audience.isEmpty()
-              && !topic.hadEphemeralChannel
               && topic.channels.stream()
                   .allMatch(each -> each.exists.is(false, message.publish.begin, point.end()))
-              && topic.holds(message, point)
+              && topic.keepsForFirstChannel(message, point)
               && !topic.mayHaveRemoved(message, point.end());
       check(!isOwed, "lacks %s, which waits for a channel: %s", message, message.publish);
     }

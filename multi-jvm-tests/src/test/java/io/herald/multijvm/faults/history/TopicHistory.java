@@ -39,8 +39,8 @@ public final class TopicHistory {
   /** Whether keys may have moved to other partitions, so that a replay is not ordered. */
   public volatile boolean mayBeRemapped;
 
-  /** Whether an ephemeral channel may have received the messages that waited for a channel. */
-  public volatile boolean hadEphemeralChannel;
+  /** The subscriptions to ephemeral channels, which finish no message. */
+  public final List<Call> ephemeralChannels = new CopyOnWriteArrayList<>();
 
   /** Whether the archive has lost what may have been the only copy of a segment. */
   public volatile boolean mayHaveLostSegments;
@@ -101,6 +101,16 @@ public final class TopicHistory {
   /** Whether a message was in the log all the time during a call, if it is unfinished. */
   boolean holds(Message message, Call call) {
     return stored(message).is(true, call.begin, call.end());
+  }
+
+  /**
+   * Whether a message that has had no durable channel was kept for the first one during a call. If
+   * it may have arrived while an ephemeral channel existed, it is only retained.
+   */
+  boolean keepsForFirstChannel(Message message, Call call) {
+    return ephemeralChannels.stream().allMatch(each -> each.begin > message.publish.end())
+        ? holds(message, call)
+        : retains(message, call);
   }
 
   /** Whether a message was in the log all the time during a call, even if it is finished. */
