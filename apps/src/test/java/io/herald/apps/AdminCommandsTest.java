@@ -97,7 +97,13 @@ class AdminCommandsTest {
     assertThat(describe("life").path("held").asInt()).isEqualTo(1);
     expect("created channel c of topic life", "channel", "create", "life", "c");
     assertThat(lines("topic", "describe", "life").get(7)).matches("CHANNEL +DEPTH .*");
-    expect("emptied topic life", "topic", "empty", "life", "--yes");
+    expect(
+        "topic life has messages only in its channels; add --channels to empty them",
+        "topic",
+        "empty",
+        "life",
+        "--yes");
+    expect("emptied topic life", "topic", "empty", "life", "--channels", "--yes");
     assertThat(describe("life").path("held").asInt()).isZero();
     expect("deleted topic life", "topic", "delete", "life", "--yes");
     assertThat(topics()).doesNotContain("life");

@@ -190,6 +190,9 @@ class NsqadminApiTest {
     assertThat(get("/api/topics/t/ch").path("paused").asBoolean()).isTrue();
     assertThat(change("POST", "/api/topics/t", "{\"action\": \"empty\"}")).isEmpty();
     assertThat(action()).isEqualTo("empty_topic t/");
+    assertThat(get("/api/topics/t/ch").path("depth").asInt()).isEqualTo(1);
+    assertThat(change("POST", "/api/topics/t/ch", "{\"action\": \"empty\"}")).isEmpty();
+    assertThat(action()).isEqualTo("empty_channel t/ch");
     assertThat(get("/api/topics/t").path("channels").path(0).path("depth").asInt()).isZero();
     assertThat(get("/api/counter").path("stats").path("t:ch:" + node.running().http()).toString())
         .contains("\"message_count\":1");

@@ -156,6 +156,10 @@ record Changes(
       Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
       return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
     }
+    if (path.equals("topic/empty") && !query.isTrue("channels")) {
+      // A node of release 1.0 would empty the channels too. It rejects this parameter instead.
+      return all(topicNodes, user, method, target + "&dry_run=false", body);
+    }
     // Of the messages that have the ID on different nodes, the timestamp selects one.
     boolean isRequeueById = path.equals("channel/requeue") && query.find("id").isPresent();
     if (OF_TOPIC.contains(path) || isRequeueById) {

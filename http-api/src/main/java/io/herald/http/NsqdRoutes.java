@@ -20,6 +20,7 @@ import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Change;
+import io.herald.broker.request.Change.DropHeld;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.OrderingRules.Expanded;
@@ -28,7 +29,9 @@ import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.format.DataFormat;
 import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
@@ -194,17 +197,30 @@ public final class NsqdRoutes implements HttpSite {
         .add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic)
         .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
         .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(this::deleteTopic))
-        .add(
-            "POST",
-            "/topic/empty",
-            ADMIN_TOPIC,
-            exchange -> broker.change(exchange.topic(INVALID_TOPIC), new EmptyTopic()))
+        .add("POST", "/topic/empty", ADMIN_TOPIC, this::emptyTopic)
         .add("POST", "/topic/pause", ADMIN_TOPIC, pauseTopic(true))
         .add("POST", "/topic/unpause", ADMIN_TOPIC, pauseTopic(false))
         .add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel)
         .add("POST", "/channel/empty", ADMIN_TOPIC, onChannel(EmptyChannel::new))
         .add("POST", "/channel/pause", ADMIN_TOPIC, pauseChannel(true))
         .add("POST", "/channel/unpause", ADMIN_TOPIC, pauseChannel(false));
+  }
+
+  private CompletionStage<Done> emptyTopic(Exchange exchange) {
+    TopicName topic = exchange.topic(INVALID_TOPIC);
+    if (exchange.query().isTrue("dry_run")) {
+      throw HttpError.invalid("dry_run: must be false; see /topic/undo");
+    }
+    if (exchange.query().isTrue("channels")) {
+      return broker.change(topic, new EmptyTopic());
+    }
+    if (!FormatInUse.of(runtime.system()).get().isAtLeast(DataFormat.V6)) {
+      throw new HttpError(
+          503,
+          "NOT_AVAILABLE - until all nodes are upgraded, a topic can be emptied only together"
+              + " with its channels (channels=true)");
+    }
+    return broker.change(topic, new DropHeld());
   }
 
   private void addNodeAdminTo(RouteTable routes, NodeStatus status, ConfigRoutes config) {

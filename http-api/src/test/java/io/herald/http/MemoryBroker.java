@@ -175,7 +175,7 @@ final class MemoryBroker implements Broker {
   public CompletionStage<Done> change(TopicName topic, Change change, Cancellation ofCaller) {
     if (change instanceof PauseTopic pause) {
       return onTopic(topic, found -> found.paused(pause.paused()));
-    } else if (change instanceof EmptyTopic) {
+    } else if (change instanceof EmptyTopic || change instanceof Change.DropHeld) {
       return onTopic(topic, found -> found.partition(0).set(DEPTH, 0));
     } else if (change instanceof CreateChannel create) {
       return onTopic(topic, found -> found.channel(create.channel()));

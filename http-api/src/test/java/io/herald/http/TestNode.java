@@ -10,8 +10,10 @@ import io.herald.broker.tls.CertificateWatch;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
 import io.herald.broker.tls.TlsFileException;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
@@ -58,6 +60,7 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
             Behaviors.empty(),
             "http-test",
             ConfigFactory.parseString(config).withFallback(ConfigFactory.load()));
+    FormatInUse.of(system).turnOn(DataFormat.NEWEST);
     runtime = HttpRuntime.of(system, new ClientMemory(memoryBytes));
     LoadedSettings loaded = SettingsLoader.load(flags, Map.of());
     Settings settings = loaded.settings();

@@ -6,6 +6,7 @@ import io.herald.common.text.Terminal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.ToLongFunction;
 import java.util.function.UnaryOperator;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -61,11 +62,23 @@ public final class Confirmation {
    */
   void demand(CommandSpec spec, boolean given, String action, Subject subject, NodeOptions node)
       throws NodeException {
+    demand(spec, given, action, subject, node, traffic -> traffic.unfinished(subject));
+  }
+
+  /** The same for an action that discards only some of them, which {@code discarded} counts. */
+  void demand(
+      CommandSpec spec,
+      boolean given,
+      String action,
+      Subject subject,
+      NodeOptions node,
+      ToLongFunction<Traffic> discarded)
+      throws NodeException {
     boolean isFinal = action.equals("delete") && subject.channel().isEmpty();
     List<String> warning = new ArrayList<>();
     try {
       Traffic traffic = Traffic.read(node, subject, null);
-      long unfinished = traffic.unfinished(subject);
+      long unfinished = discarded.applyAsLong(traffic);
       if (unfinished > 0) {
         warning.add(
             given

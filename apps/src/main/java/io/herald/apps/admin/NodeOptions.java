@@ -114,7 +114,31 @@ final class NodeOptions extends HttpOptions {
             && !before.topics().isEmpty()
             && before.unfinished(subject) == 0;
     String state = wasEmpty ? "has no unfinished messages" : "";
-    report(out, subject, change(subject.to("empty")), "emptied", state);
+    RequestTarget target =
+        subject.to("empty").with("channels", subject.channel().isEmpty() ? true : null);
+    report(out, subject, change(target), "emptied", state);
+  }
+
+  /** Empties a topic, but not its channels. */
+  void dropHeld(PrintStream out, Subject topic) throws NodeException {
+    Traffic before = Traffic.read(this, topic, null);
+    String state = "";
+    if (before.responses().isComplete() && !before.topics().isEmpty() && before.held() == 0) {
+      state =
+          before.unfinished(topic) == 0
+              ? "has no unfinished messages"
+              : "has messages only in its channels; add --channels to empty them";
+    }
+    try { // release 1.0 would empty the channels too, but it rejects this parameter
+      report(out, topic, change(topic.to("empty").with("dry_run", false)), "emptied", state);
+    } catch (NodeException rejection) {
+      throw rejection.getMessage().contains("dry_run: unknown")
+          ? new NodeException(
+              "Herald 1.0 can empty a topic only together with its channels; upgrade the nodes,"
+                  + " or add --channels",
+              rejection)
+          : rejection;
+    }
   }
 
   /**

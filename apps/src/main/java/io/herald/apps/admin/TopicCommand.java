@@ -319,12 +319,25 @@ public final class TopicCommand extends CommandGroup {
     node.pause(out, topic.subject(), false);
   }
 
-  @Command(name = "empty", description = "Drop the messages of a topic and of its channels.")
+  @Command(
+      name = "empty",
+      description =
+          "Drop the messages that wait in a topic because it is paused or has no channel.")
   void empty(
-      @Mixin NodeOptions node, @Mixin Subject.OfTopic topic, @Mixin Confirmation.Consent consent)
+      @Mixin NodeOptions node,
+      @Mixin Subject.OfTopic topic,
+      @Option(names = "--channels", description = "Also drop the messages of all its channels.")
+          boolean withChannels,
+      @Mixin Confirmation.Consent consent)
       throws NodeException {
-    confirmation.demand(spec, consent.isGiven(), "empty", topic.subject(), node);
-    node.empty(out, topic.subject());
+    Subject subject = topic.subject();
+    if (withChannels) {
+      confirmation.demand(spec, consent.isGiven(), "empty", subject, node);
+      node.empty(out, subject);
+    } else {
+      confirmation.demand(spec, consent.isGiven(), "empty", subject, node, Traffic::held);
+      node.dropHeld(out, subject);
+    }
   }
 
   @Command(

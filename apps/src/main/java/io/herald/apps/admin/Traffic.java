@@ -224,4 +224,9 @@ final class Traffic {
             ? total(topics, Topic::depth)
             : total(channels, Channel::depth));
   }
+
+  /** The messages that wait in the topics, and have not reached a channel. */
+  long held() {
+    return total(topics, Topic::depth) - total(channels, Channel::depth);
+  }
 }

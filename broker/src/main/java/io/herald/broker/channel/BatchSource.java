@@ -86,7 +86,7 @@ final class BatchSource {
     this.restores = context.spec().restores();
     this.deferred = deferred;
     this.readableTo = ledger.readOffset();
-    deferred.exclude(ledger.cancelledUnread());
+    deferred.excludeCancelled(ledger.cancelledUnread());
   }
 
   /** The offset after the last readable message. */
@@ -105,7 +105,7 @@ final class BatchSource {
   /** Makes previously published messages readable, and returns how many are for this channel. */
   long makeReadable(ChannelProtocol.ReadableTo readable) {
     deferred.add(readable.deferrals(), readable.offset(), NodeClock.millis());
-    deferred.exclude(ledger.cancelledUnread());
+    deferred.excludeCancelled(ledger.cancelledUnread());
     deferred.exclude(ledger.lost());
     return makeReadable(readable.offset());
   }
@@ -113,8 +113,16 @@ final class BatchSource {
   /** Stops counting these messages as deferred if they were canceled before they were read. */
   void cancelled(List<Long> offsets) {
     SortedSet<Long> unread = new TreeSet<>(offsets);
-    unread.retainAll(ledger.cancelledUnread());
-    deferred.exclude(unread);
+    unread.removeIf(offset -> !ledger.cancelledUnread().contains(offset));
+    deferred.excludeCancelled(OffsetRanges.copyOf(unread));
+  }
+
+  /** Drops the unread messages in {@code [from, to)}. */
+  void empty(long from, long to) {
+    OffsetRanges emptied = foreign.union(restores.gaps()).gapsWithin(from, to);
+    ledger.emptyUnread(emptied);
+    deferred.exclude(emptied);
+    discardReadDeferrals();
   }
 
   /** The number of unread messages, except those canceled, deferred, lost or for other channels. */
@@ -123,7 +131,9 @@ final class BatchSource {
     if (ahead <= 0) {
       return 0;
     }
-    long notForIt = foreignCount(ledger.readOffset(), readableTo) + ledger.cancelledUnread().size();
+    long notForIt =
+        foreignCount(ledger.readOffset(), readableTo)
+            + ledger.cancelledUnread().within(0, readableTo).offsetCount();
     return Math.max(0, ahead - notForIt - unreadLost() - unreadDeferred());
   }
 
@@ -197,7 +207,7 @@ final class BatchSource {
             .toList();
     return DeferredSpan.offsets(later)
         .union(foreign.within(ledger.readOffset(), readableTo))
-        .union(OffsetRanges.copyOf(ledger.cancelledUnread()))
+        .union(ledger.cancelledUnread())
         .union(restores.gaps())
         .union(ledger.lost())
         .gapsWithin(ledger.readOffset(), readableTo);

@@ -132,9 +132,9 @@ final class ChannelCursor {
     unstored = state == unstored ? unstored : null;
     if (start.replayedTo() > state.replayedTo()) { // store the end offset of a new replay
       open(start);
-    } else if (state.readTo() > tail) {
-      // A power failure lost messages that this cursor had already read. Rewind the cursor, or it
-      // would skip the new messages that reuse those offsets.
+    } else if (state.readTo() > tail || !state.acked().within(tail, Long.MAX_VALUE).isEmpty()) {
+      // A power failure lost messages that this cursor had read or dropped. Rewind the cursor, or
+      // it would skip the new messages that reuse those offsets.
       context
           .getLog()
           .warn(

@@ -11,7 +11,6 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
-import java.util.SortedSet;
 
 /**
  * Counts deferred messages that have not been read yet, so that /stats reports them as deferred
@@ -152,13 +151,13 @@ public final class DeferredAhead {
    * Stops counting canceled messages. Idempotent. Every canceled offset in a span's range is
    * assumed to be a deferred message, so the count may become too low but never too high.
    */
-  void exclude(SortedSet<Long> cancelled) {
+  void excludeCancelled(OffsetRanges cancelled) {
     if (cancelled.isEmpty()) {
       return;
     }
     for (int left = spans.size(); left > 0; left--) {
       DeferredSpan span = spans.removeFirst();
-      DeferredSpan rest = without(span, cancelled.subSet(span.from(), span.to()));
+      DeferredSpan rest = without(span, cancelled.within(span.from(), span.to()));
       count -= notDue(span);
       if (rest != null) {
         spans.addLast(rest);
@@ -168,7 +167,7 @@ public final class DeferredAhead {
     charge();
   }
 
-  /** Stops counting the messages at lost offsets; repeating it has no effect. */
+  /** Stops counting the messages at lost or emptied offsets; repeating it has no effect. */
   void exclude(OffsetRanges lost) {
     for (int left = lost.isEmpty() ? 0 : spans.size(); left > 0; left--) {
       DeferredSpan span = spans.removeFirst();
@@ -186,11 +185,11 @@ public final class DeferredAhead {
   }
 
   /** Returns a span without these offsets, or null if nothing is left. */
-  private static DeferredSpan without(DeferredSpan span, SortedSet<Long> offsets) {
+  private static DeferredSpan without(DeferredSpan span, OffsetRanges offsets) {
     if (offsets.isEmpty()) {
       return span;
     }
-    OffsetRanges all = span.cancelled().union(OffsetRanges.copyOf(offsets));
+    OffsetRanges all = span.cancelled().union(offsets);
     long left = span.count() - (all.offsetCount() - span.cancelled().offsetCount());
     return left <= 0
         ? null

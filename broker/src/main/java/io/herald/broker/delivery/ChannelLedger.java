@@ -17,8 +17,6 @@ import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import java.util.Collections;
-import java.util.SortedSet;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
@@ -87,7 +85,6 @@ public final class ChannelLedger {
   final ParkedMessages parked;
   final KeyOrder order;
   private final Isolation isolation;
-  private final SortedSet<Long> cancelledUnread;
   private final Counters recoveredCounters;
   private OffsetRanges lost = OffsetRanges.EMPTY;
 
@@ -110,7 +107,6 @@ public final class ChannelLedger {
     window = new InFlightWindow(this);
     parked = new ParkedMessages(this, recovered.parked());
     newMessages = new NewMessages(this, recovered);
-    cancelledUnread = Collections.unmodifiableSortedSet(newMessages.cancelled);
     redeliveries.recover(recovered, order);
     order.configure(rule);
   }
@@ -317,7 +313,7 @@ public final class ChannelLedger {
         + parked.heapBytes()
         + order.heapBytes()
         + (long) STORED_MESSAGE_BYTES * messages.count()
-        + (long) CANCELLED_BYTES * newMessages.cancelled.size();
+        + (long) CANCELLED_BYTES * newMessages.cancelled.rangeCount();
   }
 
   /** Whether new messages wait because of {@link #limitMemory}. */
@@ -774,6 +770,13 @@ public final class ChannelLedger {
     removeBelow(upTo, Outcome.EMPTIED);
   }
 
+  /** Drops those of these messages that are unread. Earlier ones are still delivered. */
+  public void emptyUnread(OffsetRanges offsets) {
+    OffsetRanges unread = unreadWithin(offsets, Long.MAX_VALUE);
+    changes.outcomes.add(Outcome.EMPTIED, unread);
+    newMessages.cancel(unread);
+  }
+
   private void removeBelow(long upTo, Outcome why) {
     recordRemoval(why, 0, upTo);
     order.removeBelow(upTo);
@@ -814,8 +817,7 @@ public final class ChannelLedger {
     }
     long unreadFrom = Math.max(from, readOffset());
     if (unreadFrom < to) {
-      OffsetRanges cancelled = OffsetRanges.copyOf(cancelledUnread.subSet(unreadFrom, to));
-      changes.outcomes.add(why, cancelled.gapsWithin(unreadFrom, to));
+      changes.outcomes.add(why, cancelledUnread().gapsWithin(unreadFrom, to));
     }
   }
 
@@ -852,7 +854,7 @@ public final class ChannelLedger {
   /** The given offsets that are unread, not cancelled, and below {@code upTo}. */
   public OffsetRanges unreadWithin(OffsetRanges offsets, long upTo) {
     OffsetRanges unread = offsets.within(readOffset(), upTo);
-    return unread.isEmpty() ? unread : unread.without(OffsetRanges.copyOf(cancelledUnread));
+    return unread.without(cancelledUnread());
   }
 
   private long[] slottedWithin(OffsetRanges offsets) {
@@ -945,9 +947,9 @@ public final class ChannelLedger {
     return messages.end();
   }
 
-  /** The unread messages that were cancelled or dropped, as a read-only view. */
-  public SortedSet<Long> cancelledUnread() {
-    return cancelledUnread;
+  /** The unread messages that were cancelled or dropped. */
+  public OffsetRanges cancelledUnread() {
+    return newMessages.cancelled;
   }
 
   /** All messages below this offset are finished. */

@@ -10,14 +10,15 @@ import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import java.util.TreeSet;
-import java.util.stream.LongStream;
 
 /**
  * Handles messages that are read for the first time. They are delivered, deferred, or finished
  * immediately because they have expired, were cancelled, or are skipped by all sampling consumers.
  */
 final class NewMessages implements Dispatcher.Allotment {
+  /** A longer range of cancelled messages is passed in one step, and counts as this many. */
+  private static final int LONG_RANGE = 4096;
+
   private final Limits limits;
   private final UnfinishedMessages messages;
   private final Redeliveries redeliveries;
@@ -27,8 +28,8 @@ final class NewMessages implements Dispatcher.Allotment {
   private final ParkedMessages parked;
   private final KeyOrder order;
 
-  /** Messages that were cancelled or redriven before the channel read them. */
-  final TreeSet<Long> cancelled = new TreeSet<>();
+  /** Messages that were cancelled, redriven or emptied before the channel read them. */
+  OffsetRanges cancelled;
 
   private long ttlMillis; // 0 = messages never expire
   private long now;
@@ -47,10 +48,7 @@ final class NewMessages implements Dispatcher.Allotment {
     this.window = ledger.window;
     this.parked = ledger.parked;
     this.order = ledger.order;
-    OffsetRanges ahead = recovered.acked().within(recovered.readTo(), Long.MAX_VALUE);
-    for (int range = 0; range < ahead.rangeCount(); range++) {
-      LongStream.range(ahead.start(range), ahead.end(range)).forEach(cancelled::add);
-    }
+    this.cancelled = recovered.acked().within(recovered.readTo(), Long.MAX_VALUE);
   }
 
   void ttl(long millis) {
@@ -205,19 +203,11 @@ final class NewMessages implements Dispatcher.Allotment {
 
   /** Marks the unread messages as skipped, except canceled ones, and returns their number. */
   long skip(OffsetRanges unread) {
-    long count = 0;
-    for (int range = 0; range < unread.rangeCount(); range++) {
-      long end = unread.end(range);
-      for (long from = unread.start(range); from < end; ) {
-        long to = nextCancelled(from, end);
-        if (from < to) {
-          changes.skipped(from, to);
-        }
-        count += to - from;
-        from = to + 1;
-      }
+    OffsetRanges skipped = unread.without(cancelled);
+    for (int range = 0; range < skipped.rangeCount(); range++) {
+      changes.skipped(skipped.start(range), skipped.end(range));
     }
-    return count;
+    return skipped.offsetCount();
   }
 
   /** Cancels an unread message; returns false if too many have already been cancelled. */
@@ -228,15 +218,23 @@ final class NewMessages implements Dispatcher.Allotment {
     if (offset > messages.end() && roomForCancelled() == 0) {
       return false;
     }
-    cancelled.add(offset);
-    changes.finished(offset, offset + 1);
-    passCancelled();
+    cancel(OffsetRanges.of(offset, offset + 1));
     return true;
+  }
+
+  /** Finishes unread messages, none of which may be cancelled already. */
+  void cancel(OffsetRanges unread) {
+    cancelled = cancelled.union(unread);
+    for (int range = 0; range < unread.rangeCount(); range++) {
+      changes.finished(unread.start(range), unread.end(range));
+    }
+    passCancelled();
   }
 
   long roomForCancelled() {
     long max = Math.min(limits.maxDeferred(), redeliveries.pressure.deferredMax);
-    return Math.max(0, max - cancelled.size());
+    long used = Math.min(cancelled.offsetCount(), (long) LONG_RANGE * cancelled.rangeCount());
+    return Math.max(0, max - used);
   }
 
   boolean isCancelled(long offset) {
@@ -245,25 +243,34 @@ final class NewMessages implements Dispatcher.Allotment {
 
   /** Records that all messages below {@code upTo} were dropped. */
   void emptied(long upTo) {
-    cancelled.headSet(upTo).clear();
+    cancelled = cancelled.within(upTo, Long.MAX_VALUE);
     passCancelled();
   }
 
   void restarted() {
-    cancelled.clear();
+    cancelled = OffsetRanges.EMPTY;
   }
 
   /** The first cancelled offset in this range, or {@code end} if there is none. */
   private long nextCancelled(long from, long end) {
-    Long next = cancelled.isEmpty() ? null : cancelled.ceiling(from);
-    return next == null ? end : Math.min(next, end);
+    int next = cancelled.isEmpty() ? 0 : cancelled.rangeAt(from);
+    return next == cancelled.rangeCount()
+        ? end
+        : Math.min(Math.max(from, cancelled.start(next)), end);
   }
 
   /** Skips cancelled messages at the read position; they are already stored as finished. */
   private void passCancelled() {
-    while (!cancelled.isEmpty() && cancelled.remove(messages.end())) {
-      parked.close();
-      messages.append(1, FINISHED, 0, -1, 0, 0);
+    if (cancelled.isEmpty() || cancelled.start(0) != messages.end()) {
+      return;
+    }
+    long end = cancelled.end(0);
+    cancelled = cancelled.within(end, Long.MAX_VALUE);
+    parked.close();
+    if (end - messages.end() > LONG_RANGE) {
+      messages.skipTo(end);
+    } else {
+      messages.append((int) (end - messages.end()), FINISHED, 0, -1, 0, 0);
     }
   }
 

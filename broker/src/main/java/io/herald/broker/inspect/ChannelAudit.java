@@ -90,7 +90,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
   }
 
   private static long canceledOrLost(ChannelAccess channel) {
-    return channel.ledger().cancelledUnread().headSet(channel.readableTo()).size()
+    return channel.ledger().cancelledUnread().within(0, channel.readableTo()).offsetCount()
         + unread(channel, channel.ledger().lost());
   }
 

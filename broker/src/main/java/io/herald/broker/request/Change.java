@@ -9,9 +9,12 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 
 /** A request that modifies state. The reply is {@link Applied} unless documented otherwise. */
 public interface Change extends TopicRequest {
@@ -71,31 +74,59 @@ public interface Change extends TopicRequest {
 
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
-      List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
       long tail = partition.tail();
-      for (ChannelName name : partition.channels()) {
-        parts.add(
-            partition.visit(
-                name, replyTo, (channel, emptied) -> channel.empty(tail, emptied::complete)));
-      }
-      parts.add(partition.dropHeld()); // last, so that no channel delivers the held messages
-      partition.when(
-          CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
-          replyTo,
-          all -> replyTo.settle(worst(parts.stream().map(CompletableFuture::join).toList())));
+      empty(partition, replyTo, partition.channels(), (channel, done) -> channel.empty(tail, done));
+    }
+  }
+
+  /** Drops only the messages that no channel has received, as nsqd does. Needs data format 6. */
+  record DropHeld() implements PartitionRequest, Change {
+    @Override
+    public List<TopicEvent> events(TopicState topic) {
+      return FENCE;
     }
 
-    /**
-     * Success, or the first failure without its exception type. The caller then reports an unknown
-     * outcome, which is correct because other channels may already have been emptied.
-     */
-    private static StatusReply<Done> worst(List<StatusReply<Done>> outcomes) {
-      return outcomes.stream()
-          .filter(StatusReply::isError)
-          .findFirst()
-          .map(failed -> StatusReply.<Done>error(failed.getError().getMessage()))
-          .orElse(StatusReply.ack());
+    @Override
+    public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+      long from = partition.releasedTo();
+      long tail = partition.tail();
+      empty(
+          partition,
+          replyTo,
+          from < tail ? partition.channels() : List.of(),
+          (channel, done) -> channel.dropHeld(from, tail, done));
     }
+  }
+
+  /** Has channels drop messages, and then drops those that the partition holds. */
+  private static void empty(
+      PartitionAccess partition,
+      ReplyTarget replyTo,
+      Collection<ChannelName> channels,
+      BiConsumer<ChannelAccess, Consumer<StatusReply<Done>>> drop) {
+    List<CompletableFuture<StatusReply<Done>>> parts = new ArrayList<>();
+    for (ChannelName name : channels) {
+      parts.add(
+          partition.visit(
+              name, replyTo, (channel, emptied) -> drop.accept(channel, emptied::complete)));
+    }
+    parts.add(partition.dropHeld()); // last, so that no channel delivers the held messages
+    partition.when(
+        CompletableFuture.allOf(parts.toArray(CompletableFuture[]::new)),
+        replyTo,
+        all -> replyTo.settle(worst(parts.stream().map(CompletableFuture::join).toList())));
+  }
+
+  /**
+   * Success, or the first failure without its exception type. The caller then reports an unknown
+   * outcome, which is correct because other channels may already have been emptied.
+   */
+  private static StatusReply<Done> worst(List<StatusReply<Done>> outcomes) {
+    return outcomes.stream()
+        .filter(StatusReply::isError)
+        .findFirst()
+        .map(failed -> StatusReply.<Done>error(failed.getError().getMessage()))
+        .orElse(StatusReply.ack());
   }
 
   /** Drops all of a channel's messages, regardless of state. */

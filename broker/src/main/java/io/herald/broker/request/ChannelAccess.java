@@ -66,6 +66,12 @@ public interface ChannelAccess {
   void empty(long heldTo, Consumer<StatusReply<Done>> done);
 
   /**
+   * Drops only the messages in {@code [from, to)}, which a paused topic has not released yet.
+   * {@code done} runs once the change is persisted.
+   */
+  void dropHeld(long from, long to, Consumer<StatusReply<Done>> done);
+
+  /**
    * Removes a deferred message from the channel.
    *
    * @param dueMillis original due time, in milliseconds since the epoch; 0 if the message was not

@@ -7,6 +7,7 @@ import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.NaiveChannel.Message;
 import io.herald.broker.delivery.NaiveChannel.Where;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.OffsetRanges;
 import java.util.Comparator;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
@@ -41,7 +42,7 @@ final class ViewCheck {
               retired.dropped(),
               retired.skipped().count());
     }
-    assertThat(ledger.cancelledUnread()).containsExactlyElementsOf(model.remembered.cancelled);
+    assertThat(ledger.cancelledUnread()).isEqualTo(OffsetRanges.copyOf(model.remembered.cancelled));
     LedgerCounts ledgerCounts = view.counts();
     assertThat(ledgerCounts.against(stored, isFlushed)).isEmpty();
     assertThat(ledgerCounts.inFlight()).isEqualTo(model.count(Where.IN_FLIGHT));

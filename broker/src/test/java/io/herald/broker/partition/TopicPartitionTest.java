@@ -15,6 +15,7 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.BrokerException;
+import io.herald.broker.request.Change.DropHeld;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.PartitionReply;
@@ -39,6 +40,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -221,6 +223,31 @@ class TopicPartitionTest {
     world.open("c");
     world.publish("two");
     assertThat(world.subscribe("c", LONG).ready(9).consume(1)).containsExactly("two");
+  }
+
+  @Test
+  void droppingHeldMessagesLeavesTheBacklogsEvenAfterARestart() {
+    world.open("behind");
+    world.open("current");
+    TestConsumer current = world.subscribe("current", LONG).ready(9);
+    world.publish("before");
+    Received inFlight = current.next();
+    world.apply(new DropHeld()); // nothing is held
+    world.apply(new PauseTopic(true));
+    world.append(0, Collections.nCopies(10_000, "held"));
+    world.append(System.currentTimeMillis() + LONG, List.of("deferred"));
+    world.apply(new DropHeld());
+    world.append(0, List.of("after"));
+    assertThat(world.stats("behind").value(DEPTH)).isEqualTo(1);
+    world.apply(new PauseTopic(false));
+    current.finish(inFlight);
+    assertThat(current.consume(1)).containsExactly("after");
+
+    world.stop();
+    world.start(false, "behind", "current");
+    TestConsumer behind = world.subscribe("behind", LONG).ready(9);
+    assertThat(behind.consume(2)).containsExactly("before", "after");
+    behind.expectNothing();
   }
 
   @Test

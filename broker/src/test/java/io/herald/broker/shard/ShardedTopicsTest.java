@@ -42,6 +42,7 @@ import io.herald.broker.request.Applied;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
+import io.herald.broker.request.Change.DropHeld;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.Change.EmptyTopic;
 import io.herald.broker.request.DiscardPolicy;
@@ -400,6 +401,7 @@ class ShardedTopicsTest {
     for (TopicRequest request :
         List.of(
             new EmptyTopic(),
+            new DropHeld(),
             new EmptyChannel(ARCHIVE),
             new EmptyChannel(ephemeral),
             new SeekChannel(ARCHIVE, 0, List.of(rewind), DiscardPolicy.REJECT),

@@ -114,7 +114,7 @@ public final class TestBroker {
     String answer = ask("GET", "http://" + lookup() + "/topics");
     for (Matcher topic = TOPIC.matcher(answer.replaceFirst(".*:", "")); topic.find(); ) {
       String name = topic.group(1).replace("#", "%23");
-      var unused = ask("POST", "http://" + http() + "/topic/empty?topic=" + name);
+      var unused = ask("POST", "http://" + http() + "/topic/empty?channels=true&topic=" + name);
     }
   }
 

@@ -280,13 +280,16 @@ async function createChannel(page, topic, isOrdered) {
 }
 
 async function empty(page, topic, data) {
-  const sure = await ask({
+  const held = topic.waiting - topic.channels.reduce((sum, each) => sum + each.waiting, 0);
+  const ofChannels = topic.waiting - held + topic.in_flight + topic.deferred;
+  const given = await ask({
     title: `Empty topic ${topic.topic}`,
-    text: `This drops ${plural(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}. ${await undoNote(data, {topic: topic.topic}, 'empty')}`,
+    text: `This drops ${plural(held, 'message')} that no channel has received. ${await undoNote(data, {topic: topic.topic}, 'empty')}`,
+    fields: topic.channels.length ? html`<label><input type="checkbox" name="channels" value="true"> Also drop ${plural(ofChannels, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}</label>` : undefined,
     action: 'Empty',
     dangerous: topic.topic
   });
-  if (sure) page.run(() => change('topic/empty', {topic: topic.topic}));
+  if (given) page.run(() => change('topic/empty', {topic: topic.topic, channels: given.channels}));
 }
 
 async function remove(page, topic) {

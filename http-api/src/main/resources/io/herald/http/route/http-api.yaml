@@ -385,7 +385,16 @@ nsqd:
     query: *topic
     errors: *noTopic
   POST /topic/unpause: {<<: *onTopic, id: unpauseTopic, summary: Resume a paused topic}
-  POST /topic/empty: {<<: *onTopic, id: emptyTopic, summary: Discard the messages that wait in a topic}
+  POST /topic/empty:
+    <<: *onTopic
+    id: emptyTopic
+    summary: Discard the messages that have not reached a channel
+    description: These are the messages of a topic that has no channel, and those that a paused topic holds. The channels keep their backlogs.
+    guarded: [dry_run, channels]
+    query:
+      <<: *topic
+      channels?: boolean Also discard the messages of all channels.
+      dry_run?: boolean Must be `false`. Herald 1.0, which always empties the channels too, rejects a request that has it.
   GET /topic/undo:
     id: describeUndo
     tag: Topics

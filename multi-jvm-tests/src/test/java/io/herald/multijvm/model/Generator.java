@@ -86,7 +86,7 @@ final class Generator {
   private static final String LATE_REQUEST =
       Stream.of(
               "/topic/delete T",
-              "/topic/empty T",
+              "/topic/empty T channels={true|false}",
               "/channel/delete T/C",
               "/channel/empty T/C",
               "/channel/seek T/C to=end confirm=true",
@@ -232,7 +232,7 @@ final class Generator {
               "removal",
               20,
               "",
-              "{/channel/empty T/C|/topic/empty T|/channel/config T/C skip={true|}}",
+              "{/channel/empty T/C|/topic/empty T channels=true|/channel/config T/C skip={true|}}",
               "{/channel/delete T/C|/channel/create T/C|/channel/create T/C|{/topic/delete T|/channel/config T/C expire-unused={2s|1h}}}"),
           feature(
               "retention",
@@ -401,7 +401,7 @@ final class Generator {
               "/channel/create T/C;{MPUB T count=9|"
                   + FLOOD
                   + "};age for={30h|80h|170h};"
-                  + "{/channel/empty T/C|/topic/empty T|/channel/delete T/C|/channel/seek T/C to=end confirm=true};"
+                  + "{/channel/empty T/C|/topic/empty T channels=true|/channel/delete T/C|/channel/seek T/C to=end confirm=true};"
                   + "{restart|crash|*||};age for={2h|14h|20h|60h};"
                   + "{/channel/create T/C;/channel/seek T/C to=beginning;settle|}"));
 

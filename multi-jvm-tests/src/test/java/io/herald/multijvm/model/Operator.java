@@ -85,7 +85,8 @@ final class Operator {
   /** A discarded backlog can be replayed. Another step could finish its messages just before. */
   private void retainBacklog(Step step, Call call) {
     boolean discardsAll =
-        step.verb().matches("/channel/(empty|delete|setoffset)|/topic/empty")
+        step.verb().matches("/channel/(empty|delete|setoffset)")
+            || (step.verb().equals("/topic/empty") && step.is("channels"))
             || (step.verb().equals("/channel/seek")
                 && step.text("to").equals("end")
                 && !step.is("dry_run"));
@@ -127,7 +128,13 @@ final class Operator {
           parameters.forEach((name, value) -> topic.settings.get(name).write(call, value));
       case "/topic/pause" -> topic.isPaused.write(call, true);
       case "/topic/unpause" -> topic.isPaused.write(call, false);
-      case "/topic/empty" -> topic.empty(call);
+      case "/topic/empty" -> {
+        if (step.is("channels")) {
+          topic.empty(call);
+        } else {
+          topic.dropHeld(call);
+        }
+      }
       case "/topic/delete" -> topic.delete(call);
       case "/topic/skip-lost" -> {} // may remove only what the archive has destroyed
       case "/topic/apply" -> {

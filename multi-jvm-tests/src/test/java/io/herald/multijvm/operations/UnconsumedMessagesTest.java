@@ -66,7 +66,7 @@ class UnconsumedMessagesTest {
   @CsvSource({
     "/channel/empty, '', recently_discarded, removed",
     "/channel/delete, '', recently_discarded, removed",
-    "/topic/empty, '', recently_discarded, removed",
+    "/topic/empty, &channels=true, recently_discarded, removed",
     "/topic/delete, '', recently_discarded, removed",
     "/channel/seek, &to=end&confirm=true, recently_discarded, removed",
     "/channel/config, &skip=true&confirm=true, recently_discarded, skipped",

@@ -211,7 +211,7 @@ final class EveryFeature {
     create("held", "");
     http.change("/topic/pause?topic=held");
     publish("held", "discarded", "");
-    http.change("/topic/empty?topic=held");
+    http.change("/topic/empty?topic=held&channels=true");
     publish("held", "kept", "");
   }
 

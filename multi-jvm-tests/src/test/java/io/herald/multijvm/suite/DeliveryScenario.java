@@ -229,14 +229,33 @@ abstract class DeliveryScenario extends ClientScenario {
   }
 
   @Test
+  void emptyingAPausedTopicLeavesTheBacklogsOfItsChannels() throws Exception {
+    post("/topic/create?topic=" + topic);
+    act("/channel/create", topic, "channel");
+    broker.http().post("/pub?topic=" + topic, "before");
+    awaitChannel("channel", "/depth", 1);
+    post("/topic/pause?topic=" + topic);
+    broker.http().post("/pub?topic=" + topic, "held");
+    post("/topic/empty?topic=" + topic);
+    post("/topic/unpause?topic=" + topic);
+    broker.http().post("/pub?topic=" + topic, "after");
+    awaitChannel("channel", "/depth", 2);
+    try (NsqConnection consumer = consumer(topic, "channel")) {
+      consumer.rdy(3);
+      assertThat(List.of(consumer.delivery().text(), consumer.delivery().text()))
+          .containsExactlyInAnyOrder("before", "after");
+    }
+  }
+
+  @Test
   @HeraldOnly("leaves the channels as they are")
-  void emptyingATopicEmptiesItsChannels() throws Exception {
+  void emptyingATopicEmptiesItsChannelsOnRequest() throws Exception {
     HttpProbe http = broker.http();
     http.post("/topic/create?topic=" + topic);
     http.post("/channel/create?topic=" + topic + "&channel=channel");
     http.post("/pub?topic=" + topic, "x");
     awaitChannel("channel", "/depth", 1);
-    post("/topic/empty?topic=" + topic);
+    post("/topic/empty?channels=true&topic=" + topic);
     awaitChannel("channel", "/depth", 0);
   }
 

@@ -107,6 +107,17 @@ public final class ChannelHistory {
     discard(call, each -> selected.apply(each).certainIf(!topic.mayWithhold(each, call)));
   }
 
+  /** Finishes only the messages that the topic withholds. A rewind may have replayed those. */
+  void dropHeld(Call call) {
+    Function<Message, Effect> held =
+        each ->
+            topic.mayWithhold(each, call)
+                ? Effect.CERTAIN.certainIf(
+                    rewinds.isEmpty() && topic.isPaused.is(true, each.publish.begin, call.end()))
+                : Effect.NONE;
+    changes.add(new Change(call, false, held));
+  }
+
   public void discard(Call call, Function<Message, Effect> selected) {
     interrupt(call);
     changes.add(new Change(call, false, selected));

@@ -84,6 +84,12 @@ public final class TopicHistory {
     channels.forEach(each -> each.discard(call, message -> Effect.CERTAIN));
   }
 
+  /** Discards only the messages that wait in the topic. */
+  public void dropHeld(Call call) {
+    emptyings.add(call);
+    channels.forEach(each -> each.dropHeld(call));
+  }
+
   public void delete(Call call) {
     reshapes.add(call);
     isPaused.write(call, false);
