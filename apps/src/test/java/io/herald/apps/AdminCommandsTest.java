@@ -304,7 +304,7 @@ class AdminCommandsTest {
     lines("topic", "create", "risky");
     lines("topic", "config", "risky", "when-limited=overflow");
     lines("publish", "risky", "normal");
-    URI low = URI.create("http://" + node.http() + "/pub?topic=risky&priority=low");
+    URI low = URI.create("http://" + node.http() + "/pub?topic=risky");
     HttpRequest publish = HttpRequest.newBuilder(low).POST(BodyPublishers.ofString("low")).build();
     assertThat(HttpClient.newHttpClient().send(publish, BodyHandlers.ofString()).body())
         .isEqualTo("OK");

@@ -227,12 +227,14 @@ class PublishOptionsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "nonce=1 | BAD_OPTION nonce: unknown option; the options are key, once and header.NAME | OK",
-        "priority=1 | BAD_OPTION priority: unknown option; the options are | OK",
+        "at=17 | BAD_OPTION at: unknown option; the options are key, once and header.NAME"
+            + " | BAD_OPTION at: unknown option; the options are defer, key, once and header.NAME",
+        "format=json trace_id=1 _=2 | BAD_OPTION format: unknown option | OK",
         "delay=5 | BAD_OPTION delay: unknown option; use DPUB"
             + " | BAD_OPTION delay: unknown option; did you mean defer?",
-        "whatever 0 | OK | OK",
-        "key=John Smith | BAD_OPTION Smith: not an option; write a space as %20 | OK",
+        "_whatever 0 | OK | BAD_OPTION 0: unknown option;"
+            + " the options are defer, key, once and header.NAME",
+        "key=John _Smith | BAD_OPTION _Smith: not an option; write a space as %20 | OK",
         "key=a&once=b | BAD_OPTION key: separate options with spaces | OK",
         "key=100% | BAD_KEY key: must be URL-encoded | INVALID_REQUEST"
       })

@@ -133,10 +133,12 @@ public final class AllNodes {
     String path = caller.request().getUri().getPathString().substring(1);
     for (HttpHeader header : caller.request().getHeaders()) {
       boolean isOfMessage =
-          header.is("idempotency-key") || header.lowercaseName().startsWith(FastPath.HEADER_PREFIX);
+          header.is("idempotency-key")
+              || header.lowercaseName().startsWith(FastPath.HEADER_PREFIX)
+              || header.lowercaseName().startsWith("herald-");
       if (isOfMessage && path.contains("pub")) {
         throw HttpError.invalid(
-            header.name() + ": not forwarded with cluster=true; use once= or header.NAME= instead");
+            header.name() + ": not forwarded with cluster=true; use key=, once= or header.NAME=");
       }
     }
     if (path.contains("pub")

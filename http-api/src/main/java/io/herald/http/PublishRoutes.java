@@ -216,6 +216,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       String name = header.lowercaseName();
       if (name.equals(IDEMPOTENCY_KEY)) {
         parameters.addIdempotencyKey(intact(header, "BAD_KEY"));
+      } else if (name.equalsIgnoreCase(PublishParameters.KEY_HEADER)) {
+        if (exchange.query().find("partition").isEmpty()) { // the query chooses the partition
+          parameters.addKeyHeader(intact(header, "BAD_KEY"));
+        }
       } else if (name.startsWith(FastPath.HEADER_PREFIX)) {
         headers.put(
             name.substring(FastPath.HEADER_PREFIX.length()), intact(header, "INVALID_JSON_HEADER"));

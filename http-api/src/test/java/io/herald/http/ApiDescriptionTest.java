@@ -115,6 +115,8 @@ class ApiDescriptionTest {
           NSQD   | POST | /channel/create?topic=t&channel=c&form=end | form: unknown parameter; did you mean from?
           NSQD   | POST | /channel/empty?topic=t&channel=c&dry_run=true | dry_run: unknown parameter
           NSQD   | POST | /topic/delete?topic=t&clustr=true        | clustr: unknown parameter; did you mean cluster?
+          NSQD   | POST | /channel/pause?topic=t&channel=c&until=9 | until: unknown parameter
+          NSQD   | POST | /channel/empty?topic=t&channel=c&before=9 | before: unknown parameter
           LOOKUP | POST | /topic/create?topic=t&ordered=true       | ordered: unknown parameter
           LOOKUP | POST | /cluster/drain?untill=empty              | untill: unknown parameter; did you mean until?
           """)
@@ -128,11 +130,28 @@ class ApiDescriptionTest {
 
   @Test
   void nsqsEndpointsIgnoreOtherParameters() {
-    assertThat(nsqd.probe().post("/topic/create?topic=u&shade=red&_=1", "").code()).isEqualTo(200);
+    assertThat(nsqd.probe().post("/topic/create?topic=u&format=json&_=1", "").code())
+        .isEqualTo(200);
     assertThat(nsqd.probe().get("/stats?formt=json&locale_id=1").code()).isEqualTo(200);
     assertThat(nsqd.probe().get("/ping?a;b").code()).isEqualTo(200);
-    String youzans = "/topic/create?topic=u&partition_num=2&replicator=2&orderedmulti=true";
+    String youzans =
+        "/topic/create?topic=u&partition_num=2&replicator=2&syncdisk=1&retention=7"
+            + "&orderedmulti=true&extend=true&disable_channel_auto_create=false";
     assertThat(nsqlookupd.probe().post(youzans, "").code()).isEqualTo(200);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "/pub?topic=t, Herald-At: 17, 400",
+    "/mpub?topic=t, Herald-Topic: u, 400",
+    "/channel/requeue?topic=t&channel=c, Herald-Delay: 5s, 400",
+    "/pub?topic=t, Herald-Key: %zz, 400",
+    "/pub?topic=t, Herald-Key: Jos%C3%A9, 200"
+  })
+  void aHeaderOfHeraldIsNeverIgnored(String target, String header, int status) {
+    Reply reply = nsqd.probe().send("POST", target, new byte[] {'x'}, header);
+    assertThat(reply.code()).isEqualTo(status);
+    assertThat(reply.text()).contains(status == 200 ? "OK" : header.split(":", 2)[0]);
   }
 
   private static RouteTable table(ApiDescription port) {

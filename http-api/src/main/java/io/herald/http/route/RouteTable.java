@@ -462,6 +462,7 @@ public class RouteTable implements HttpSite {
     if (route.access.isAudited()) {
       AuditLog.requireRoom();
     }
+    OwnHeaders.check(exchange, route.access);
     if (description == null || route.access == Access.PUBLISH) {
       return exchange;
     }

@@ -29,7 +29,7 @@ description: |
 
   **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip`, `deflate` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
 
-  **Unknown parameters.** Herald's own endpoints reject them with 400. The others ignore them, as NSQ does, unless they resemble one of Herald's parameters.
+  **Unknown parameters.** Herald's own endpoints reject them with 400. So do publishes and changes of a topic or channel, except for those that NSQ's and Youzan's clients send, `access_token`, `token`, `api_key`, `apikey`, and names that begin with `_`. NSQ's other endpoints ignore them, unless they resemble one of Herald's parameters. Requests to publish or consume also reject unknown `Herald-` headers.
 
   **All nodes.** Some operations accept `cluster=true`. The node then forwards the request to every node that is concerned, or only to `node=HOST:PORT`, and returns `{"answers":{NODE:RESPONSE},"problems":[NodeError]}`. The status is 207 if there are problems, and errors always have Herald's form. Because the response type differs, these variants are described separately, at `/openapi.json?scope=cluster`.
 
@@ -151,6 +151,7 @@ nsqd:
       ext?: string Message headers as a JSON object, as in Youzan's NSQ. Request headers named `X-Nsqext-NAME` also become message headers.
     headers:
       Idempotency-Key?: Key The same as `once`.
+      Herald-Key?: string The partition key, URL-encoded, if the query has neither `key` nor `partition`.
       Content-Encoding?: &encoding enum(gzip,deflate,zstd,identity) The compression of the body. Messages are stored and delivered decompressed.
       traceparent?: string W3C trace context, which becomes a message header.
       tracestate?: string W3C trace state, which becomes a message header.
@@ -181,6 +182,7 @@ nsqd:
       skip_oversized?: boolean=false Whether to discard the messages above `--max-msg-size` and store the others, instead of rejecting the request.
     headers:
       Idempotency-Key?: Key The same as `once`.
+      Herald-Key?: string The partition key, URL-encoded, if the query has neither `key` nor `partition`.
       Content-Encoding?: *encoding
     body:
       text/plain: string One message per line.

@@ -225,8 +225,24 @@ public final class CommandDecoder {
           }
           default -> new Nop();
         };
+    if (word != Word.REQ && word != Word.NOP) {
+      requireNoOptions(word);
+    }
     input.consumeTo(bodyAt);
     return command;
+  }
+
+  /** Surplus words are ignored, as in nsqd, but the sender of an option expects an effect. */
+  private void requireNoOptions(Word word) throws ProtocolException {
+    for (int token = FIRST_OPTION; token < line.count(); token++) {
+      String option = line.text(token);
+      if (option.indexOf('=') >= 0) {
+        throw new ProtocolException(
+            ErrorCode.E_BAD_OPTION,
+            "%s %s: unknown option; this command has none"
+                .formatted(word, printable(option.substring(0, option.indexOf('=')))));
+      }
+    }
   }
 
   private static void require(boolean isInState, Word word) throws ProtocolException {

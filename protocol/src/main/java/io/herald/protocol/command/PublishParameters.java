@@ -33,11 +33,14 @@ import java.util.regex.Pattern;
  * same value.
  */
 public final class PublishParameters {
+  /** The HTTP header in which a pipe sends a message's partition key. */
+  public static final String KEY_HEADER = "Herald-Key";
+
   private static final String KEY = "key";
   private static final String ONCE = "once";
   private static final String HEADER = "header.";
 
-  /** Only over TCP: in an HTTP query, such a parameter may belong to another program. */
+  /** Only over TCP. */
   private static final String TIMESTAMPS = "timestamps";
 
   /** nsqd's parameters of /pub and /mpub. TCP has commands for them: DPUB and MPUB. */
@@ -48,7 +51,9 @@ public final class PublishParameters {
   /** The parameter with which /mpub stores the other messages if some are too large. */
   public static final String SKIP_OVERSIZED = "skip_oversized";
 
-  private static final Set<String> OF_ROUTES = Set.of("topic", DEFER, BINARY, SKIP_OVERSIZED);
+  /** The last three are Youzan's. Its trace ID affects only its own logging. */
+  private static final Set<String> OF_ROUTES =
+      Set.of("topic", DEFER, BINARY, SKIP_OVERSIZED, "cluster", "partition", "ext", "trace_id");
 
   /** The names of the parameters, and what other brokers and Herald's own API call them. */
   private static final List<List<String>> SYNONYMS =
@@ -123,10 +128,7 @@ public final class PublishParameters {
     return isOption;
   }
 
-  /**
-   * Parses the raw query of an HTTP publish. As in nsqd, other parameters are ignored, unless they
-   * look like a misspelled option.
-   */
+  /** Parses the raw query of an HTTP publish. Only {@link HarmlessParameters} are ignored. */
   public static PublishParameters ofQuery(String rawQuery) throws Invalid {
     PublishParameters parameters = new PublishParameters();
     byte[] query = rawQuery.getBytes(UTF_8);
@@ -134,12 +136,14 @@ public final class PublishParameters {
       int to = indexOf('&', query, from, query.length);
       int equals = indexOf('=', query, from, to);
       String name = lenient(query, from, equals);
-      if (!OF_ROUTES.contains(name) && !parameters.add(name, query, from, equals, to)) {
-        Optional<String> meant = meant(name);
-        if (meant.isPresent()) {
-          throw new Invalid(
-              ErrorCode.E_BAD_OPTION, name, "unknown option; did you mean " + meant.get() + "?");
-        }
+      if (!OF_ROUTES.contains(name)
+          && !parameters.add(name, query, from, equals, to)
+          && !HarmlessParameters.contains(name)) {
+        String hint =
+            meant(name)
+                .map(each -> "did you mean " + each + "?")
+                .orElse("the options are defer, key, once and header.NAME");
+        throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; " + hint);
       }
       from = to + 1;
     }
@@ -183,6 +187,15 @@ public final class PublishParameters {
             : value;
     String name = once.isEmpty() ? "Idempotency-Key" : "Idempotency-Key (the same as once)";
     once = checkedKey(name, once, text);
+  }
+
+  /** Adds the URL-encoded value of the HTTP header {@code Herald-Key}, unless there is a key. */
+  public void addKeyHeader(String value) throws Invalid {
+    if (key.isEmpty()) {
+      byte[] text = value.getBytes(UTF_8);
+      key =
+          checkedKey(KEY_HEADER, "", strict(ErrorCode.E_BAD_KEY, KEY_HEADER, text, 0, text.length));
+    }
   }
 
   private static String checkedKey(String name, String earlier, String value) throws Invalid {

@@ -269,6 +269,14 @@ class CommandDecoderTest {
   }
 
   @Test
+  void anOptionOfACommandThatHasNoneIsRejected() {
+    assertThat(decoded(CONNECTED, bytes("SUB t c from=beginning\n")))
+        .containsExactly("E_BAD_OPTION SUB from: unknown option; this command has none");
+    assertThat(decoded(SessionPhase.SUBSCRIBED, bytes("TOUCH 0000000000000001 for=5m\n")))
+        .containsExactly("E_BAD_OPTION TOUCH for: unknown option; this command has none");
+  }
+
+  @Test
   void aLineThatIsTooLongClosesTheConnectionWithoutAFrame() {
     assertThat(decoded(CONNECTED, bytes("NOP " + "x".repeat(75) + "\n"))).containsExactly("Nop[]");
     assertThat(decoded(CONNECTED, bytes("x".repeat(79)))).isEmpty();

@@ -1,5 +1,6 @@
 package io.herald.tools.sink;
 
+import static io.herald.protocol.command.PublishParameters.KEY_HEADER;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -55,7 +56,6 @@ public final class HttpOutput implements Output {
   private static final String HEADER_PREFIX = "X-Nsqext-";
 
   /** The request header with the partition key, which is percent-encoded UTF-8. */
-  private static final String KEY_HEADER = "Herald-Key";
 
   /** Other names are not valid in HTTP. */
   private static final Pattern HEADER_NAME = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
