@@ -1,5 +1,6 @@
 package io.herald.config;
 
+import io.herald.common.http.HttpUrl;
 import java.util.List;
 
 /**
@@ -17,8 +18,14 @@ record GivenValue(String name, String written, List<String> texts, SettingOrigin
     return String.join(",", texts);
   }
 
-  GivenValue masked() {
-    return new GivenValue(name, written, List.of(Secrets.MASK), origin);
+  /** This value as an error may quote it. */
+  GivenValue masked(ValueType<?> type) {
+    if (type.equals(ValueType.SERVER)) {
+      return new GivenValue(name, written, texts.stream().map(HttpUrl::shown).toList(), origin);
+    }
+    return type.equals(ValueType.SECRET)
+        ? new GivenValue(name, written, List.of(Secrets.MASK), origin)
+        : this;
   }
 
   SettingException reject(String problem) {

@@ -1,6 +1,8 @@
 package io.herald.config;
 
+import io.herald.common.http.HttpUrl;
 import io.herald.common.text.Tokens;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Masks what a reader must not learn: credentials in settings and logs, and paths in errors. */
@@ -15,6 +17,15 @@ public final class Secrets {
           "(?i)((?:token|secret|password|api[_-]?key)(?:=|%3D)|bearer(?: |\\+|%20)(?=[\\w.-]{16}))[^\\s&;\"]+");
   private static final Pattern USER_INFO = Pattern.compile("(?<!akka)://[^\\s/?@\"]++@");
 
+  /**
+   * A URL that an error quotes as the value of an option, or whose path has a part that looks
+   * random. Herald's own URLs, as in a hint, stay readable.
+   */
+  private static final Pattern WEBHOOK =
+      Pattern.compile(
+          "(?<=[='])https?://[^\\s\"',]++"
+              + "|https?://(?=[^\\s\"'/]{1,256}+[^\\s\"'?]{0,256}/(?=[a-z_:-]{0,64}[A-Z\\d])[\\w:-]{16})[^\\s\"',]++");
+
   /** A JSON escape is a separate word, so that masking never splits it. */
   private static final Pattern WORD = Pattern.compile("\\\\(?:u\\p{XDigit}{4}|.)|[^\\s\"\\\\]+");
 
@@ -23,7 +34,11 @@ public final class Secrets {
   /** Masks the recognizable credentials in a text for the log. */
   public static String maskCredentials(String text) {
     String labeled = LABELED.matcher(Tokens.mask(text)).replaceAll("$1...");
-    return USER_INFO.matcher(labeled).replaceAll("://...@");
+    String withoutPaths =
+        WEBHOOK
+            .matcher(labeled)
+            .replaceAll(url -> Matcher.quoteReplacement(HttpUrl.shown(url.group())));
+    return USER_INFO.matcher(withoutPaths).replaceAll("://...@");
   }
 
   /**
@@ -38,10 +53,5 @@ public final class Secrets {
   private static boolean isPath(String word) {
     int slash = word.indexOf('/');
     return slash == 0 || slash != word.lastIndexOf('/') || word.contains("|");
-  }
-
-  /** Masks the password and the query string of an address. */
-  public static String maskAddress(String address) {
-    return address.replaceFirst("//[^/?]*@", "//...@").replaceFirst("\\?.*", "?...");
   }
 }

@@ -187,9 +187,7 @@ public final class SettingsLoader {
     try {
       return setting.read(given.texts());
     } catch (IllegalArgumentException outOfRange) {
-      SettingException error =
-          (setting.type().equals(ValueType.SECRET) ? given.masked() : given)
-              .reject(outOfRange.getMessage());
+      SettingException error = given.masked(setting.type()).reject(outOfRange.getMessage());
       String last = given.texts().get(given.texts().size() - 1);
       T nearest = setting.nearest().apply(last).orElseThrow(() -> error);
       warnings.add(error.getMessage() + "; using " + setting.write(nearest));

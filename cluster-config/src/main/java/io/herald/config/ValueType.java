@@ -1,5 +1,6 @@
 package io.herald.config;
 
+import io.herald.common.http.HttpUrl;
 import io.herald.common.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -36,9 +37,8 @@ record ValueType<T>(
   static final ValueType<String> SECRET =
       single("text", "text", text -> text, text -> text.isEmpty() ? "" : Secrets.MASK);
 
-  /** A server address. Any password or key in it is masked. */
-  static final ValueType<String> SERVER =
-      single("text", "text", text -> text, Secrets::maskAddress);
+  /** A server address. Its password, path and query are masked. */
+  static final ValueType<String> SERVER = single("text", "text", text -> text, HttpUrl::shown);
 
   static final ValueType<Path> PATH =
       single("path", "a path", text -> Path.of(nonEmpty(text)), Path::toString);

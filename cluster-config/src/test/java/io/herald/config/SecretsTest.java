@@ -1,6 +1,7 @@
 package io.herald.config;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.util.List;
 import java.util.Map;
@@ -20,7 +21,21 @@ class SecretsTest {
         .filteredOn(value -> value.value().contains("//"))
         .hasSize(3)
         .extracting(LoadedSettings.Value::value)
-        .containsOnly("http://...@host/path?...");
+        .containsOnly("http://...@host/...");
+  }
+
+  @Test
+  void anErrorDoesNotQuoteAWebhook() {
+    List<String> flags = List.of("--notification-http-endpoint=hooks.example/services/secret");
+    assertThatThrownBy(() -> SettingsLoader.load(flags, Map.of()))
+        .hasMessageContaining("=hooks.example/... ");
+    assertThat(
+            Secrets.maskCredentials("unknown option --pots=https://h/secret; at 'http://h/secret'"))
+        .doesNotContain("secret");
+    assertThat(
+            Secrets.maskCredentials(
+                "to https://h/services/T0/a8Bc3dE9fG0hI1jK2 or http://h:4161/lookup?topic=t"))
+        .isEqualTo("to https://h/... or http://h:4161/lookup?topic=t");
   }
 
   @Test

@@ -1,13 +1,13 @@
 package io.herald.http;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
+import io.herald.common.http.HttpUrl;
 import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ByteSize;
 import io.herald.config.Durability;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
-import io.herald.config.Secrets;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
 import io.herald.http.response.HeraldJson;
@@ -187,7 +187,7 @@ final class ConfigRoutes {
       rename(
           "auth_http_address",
           "auth_http_addresses",
-          settings.auth().authHttpAddress().stream().map(Secrets::maskAddress).toList());
+          settings.auth().authHttpAddress().stream().map(HttpUrl::shown).toList());
       rename("admin_user", "admin_users", settings.console().adminUser());
       values.put("max_bytes_per_file", settings.store().segmentBytes());
       values.put("sync_every", settings.store().durability() == Durability.POWER ? 1 : 0);

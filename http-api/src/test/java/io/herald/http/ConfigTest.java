@@ -43,7 +43,7 @@ class ConfigTest {
         "percentiles|e2e_processing_latency_percentiles|\\[0.99,0.5\\]",
         "their_window|e2e_processing_latency_window_time|600000000000",
         "an_empty_list|enable_experiment|\\[\\]",
-        "addresses_without_secrets|auth_http_addresses|\\[\"http://...@h/auth[?]...\",\"h:1\"\\]",
+        "addresses_without_secrets|auth_http_addresses|\\[\"http://...@h/[.]{3}\",\"h:1\"\\]",
         "a_switch|snappy|true",
         "another_switch|deflate|true",
         "a_level|max_deflate_level|4",

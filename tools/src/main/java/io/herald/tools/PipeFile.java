@@ -1,6 +1,7 @@
 package io.herald.tools;
 
 import akka.actor.ActorSystem;
+import io.herald.common.http.HttpUrl;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Output;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -34,6 +36,7 @@ import picocli.CommandLine.ParameterException;
 final class PipeFile {
   private static final Logger LOG = LoggerFactory.getLogger(PipeFile.class);
 
+  private static final Pattern URL = Pattern.compile("(?i)https?://.*");
   private static final Pattern SECRET_OPTION = Pattern.compile("--(user|api-key|header|kafka-opt)");
   private static final Pattern SECRET_VALUE =
       Pattern.compile("(" + SECRET_OPTION + "=|auth_secret,)(?!@).*");
@@ -211,7 +214,10 @@ final class PipeFile {
     boolean isSecret = false;
     for (String word : words) {
       shown.append(shown.isEmpty() ? "" : " ");
-      shown.append(isSecret ? "***" : SECRET_VALUE.matcher(word).replaceFirst("$1***"));
+      String masked =
+          URL.matcher(word)
+              .replaceFirst(url -> Matcher.quoteReplacement(HttpUrl.shown(url.group())));
+      shown.append(isSecret ? "***" : SECRET_VALUE.matcher(masked).replaceFirst("$1***"));
       isSecret = SECRET_OPTION.matcher(word).matches();
     }
     return shown.toString();

@@ -180,7 +180,8 @@ class PipeFileTest {
     assertThat(
             PipeFile.shown(
                 "from topic a --consumer-opt=auth_secret,s3cret to elasticsearch --user=me:s3cret"
-                    + " --api-key @/etc/key --header 'Authorization: Bearer s3cret' --url=x"))
+                    + " --api-key @/etc/key --header 'Authorization: Bearer s3cret' --url=x"
+                    + " --url=https://h/s3cret --url https://h?k=s3cret"))
         .doesNotContain("s3cret")
         .contains("--url=x");
   }

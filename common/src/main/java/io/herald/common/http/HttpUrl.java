@@ -29,6 +29,11 @@ public final class HttpUrl {
   private static final Pattern PLACEHOLDER =
       Pattern.compile("((?:\\p{XDigit}{2})+)\\.herald\\.invalid");
 
+  private static final Pattern SHOWN =
+      Pattern.compile(
+          "(?s)(?<scheme>(?:\\w+://)?+)(?<user>[^/?#]*@)?"
+              + "(?<server>(?:[\\w.-]*|\\[[^]/]*])(?::\\d*)?)(?<rest>[/?#].*)?");
+
   private static final String NO_URL = "is not a URL such as http://host:port";
 
   private static final int PORT_MAX = 65_535;
@@ -84,6 +89,22 @@ public final class HttpUrl {
   /** Starts building a request to a URL, like {@link #request()}. */
   public static HttpRequest.Builder request(String url) {
     return of(url).request();
+  }
+
+  /**
+   * A URL, valid or not, as logs, errors and settings show it. The path is hidden along with the
+   * password and the query, because that is where a webhook has its secret.
+   */
+  public static String shown(String url) {
+    Matcher parts = SHOWN.matcher(url);
+    if (!parts.matches()) { // as with a slash in the password
+      return url.replaceFirst("(?s)^(\\w+://)?.*", "$1...");
+    }
+    String rest = Objects.requireNonNullElse(parts.group("rest"), "");
+    return parts.group("scheme")
+        + (parts.group("user") == null ? "" : "...@")
+        + parts.group("server")
+        + (rest.length() > 1 ? rest.charAt(0) + "..." : rest);
   }
 
   /** Host and port, without user and password. */

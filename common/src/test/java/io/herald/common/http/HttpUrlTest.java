@@ -81,4 +81,18 @@ class HttpUrlTest {
         .join()
         .body();
   }
+
+  @ParameterizedTest
+  @CsvSource({
+    "https://hooks.example/services/T0/secret, https://hooks.example/...",
+    "http://ann:secret@[::1]:80?secret, http://...@[::1]:80?...",
+    "http://ann:sec/ret@host/, http://...",
+    "hooks.example/secret, hooks.example/...",
+    "http://my_host:9200/, http://my_host:9200/",
+    "host:4181, host:4181",
+    "'', ''"
+  })
+  void onlyTheServerIsShown(String url, String shown) {
+    assertThat(HttpUrl.shown(url)).isEqualTo(shown);
+  }
 }

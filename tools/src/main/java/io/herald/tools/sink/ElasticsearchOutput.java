@@ -405,6 +405,6 @@ public final class ElasticsearchOutput implements Output {
 
   @Override
   public String toString() {
-    return String.join(", ", urls);
+    return String.join(", ", urls.stream().map(HttpUrl::shown).toList());
   }
 }

@@ -206,7 +206,9 @@ public final class HttpOutput implements Output {
     times =
         addresses.stream()
             .distinct()
-            .collect(Collectors.toMap(Function.identity(), url -> new RequestTimes(url, each)));
+            .collect(
+                Collectors.toMap(
+                    Function.identity(), url -> new RequestTimes(HttpUrl.shown(url), each)));
     allTimes = new RequestTimes("aggregate", statusEvery);
     client = HttpTargets.client(connectTimeout, authority, HttpClient.Redirect.NORMAL);
   }
@@ -352,7 +354,8 @@ public final class HttpOutput implements Output {
 
   @Override
   public String toString() {
-    return String.join(", ", posts.isEmpty() ? gets : posts);
+    return (posts.isEmpty() ? gets : posts)
+        .stream().map(HttpUrl::shown).collect(Collectors.joining(", "));
   }
 
   /** Logs request latency every N requests, in the format of the NSQ utilities. */

@@ -53,7 +53,7 @@ final class HttpTargets {
     try {
       HttpUrl.of(address);
     } catch (IllegalArgumentException e) {
-      throw new IllegalArgumentException(address + " " + e.getMessage(), e);
+      throw new IllegalArgumentException(HttpUrl.shown(address) + " " + e.getMessage(), e);
     }
     require(
         authority == null || address.toLowerCase(Locale.ROOT).startsWith("https://"),
@@ -92,7 +92,8 @@ final class HttpTargets {
         ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(authority));
   }
 
-  static IOException away(String address, Throwable failure) {
+  static IOException away(String url, Throwable failure) {
+    String address = HttpUrl.shown(url);
     Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
     if (reason instanceof IOException problem && TlsFiles.explained(problem) != problem) {
       return new IOException(address + ": " + TlsFiles.explained(problem).getMessage(), reason);

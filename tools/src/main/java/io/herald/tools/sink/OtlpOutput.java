@@ -270,6 +270,6 @@ public final class OtlpOutput implements Output {
 
   @Override
   public String toString() {
-    return url;
+    return HttpUrl.shown(url);
   }
 }

@@ -13,6 +13,7 @@ import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.common.http.HttpUrl;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -302,9 +303,9 @@ class HttpOutputTest {
   void aWrongUrlIsRejectedAtTheStart(String url) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> NumberedInput.with(new HttpOutput("test"), "--post=" + url).open())
-        .withMessageStartingWith(url + " is not a URL");
+        .withMessageStartingWith(HttpUrl.shown(url) + " is not a URL");
     assertThatIllegalArgumentException()
         .isThrownBy(() -> NumberedInput.with(new ElasticsearchOutput(), "--url=" + url).open())
-        .withMessageStartingWith(url + " is not a URL");
+        .withMessageStartingWith(HttpUrl.shown(url) + " is not a URL");
   }
 }
