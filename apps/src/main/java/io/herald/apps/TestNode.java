@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import io.herald.common.file.PrivateFiles;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingException;
 import io.herald.http.response.HeraldJson;
@@ -36,10 +37,9 @@ final class TestNode implements AutoCloseable {
   /** Creates the data directory in the temporary directory, or else in the working directory. */
   static TestNode prepare() {
     String problem = "";
-    for (String parent : List.of(System.getProperty("java.io.tmpdir"), "")) {
+    for (Path parent : List.of(PrivateFiles.temporaryDirectory(), Path.of(""))) {
       try {
-        return new TestNode(
-            Files.createTempDirectory(Path.of(parent).toAbsolutePath(), "herald-test"));
+        return new TestNode(Files.createTempDirectory(parent.toAbsolutePath(), "herald-test"));
       } catch (IOException failure) {
         problem = FileErrors.describe(failure);
       }

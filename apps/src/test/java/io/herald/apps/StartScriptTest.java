@@ -138,14 +138,14 @@ echo "$@"
     return names;
   }
 
-  /** Files written by pipes still follow the user's umask. */
+  /** Pipes choose the permissions themselves, so that they can share files with a group. */
   @Test
   void onlyTheUserOfANodeReadsWhatItStores() throws Exception {
     install();
     run(script, "pipe");
     Path umask = directory.resolve("java/bin/java.umask");
     assertThat(umask).content().doesNotContain("77");
-    for (String node : List.of("start", "nsqd", "cassandra")) {
+    for (String node : List.of("start", "nsqd", "cassandra", "restore", "import")) {
       run(script, node);
       assertThat(umask).content().isEqualToIgnoringNewLines("0077");
     }

@@ -1,7 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.common.file.FileStatus;
-import io.herald.common.file.FileSupport;
+import io.herald.common.file.PrivateFiles;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
@@ -17,7 +17,7 @@ final class ScratchDirectory implements AutoCloseable {
   private int directories;
 
   ScratchDirectory(PrintStream err) throws IOException {
-    this.path = Files.createTempDirectory(FileSupport.temporaryDirectory(), "herald-restore-");
+    this.path = Files.createTempDirectory(PrivateFiles.temporaryDirectory(), "herald-restore-");
     this.err = err;
     Runtime.getRuntime().addShutdownHook(atExit);
   }

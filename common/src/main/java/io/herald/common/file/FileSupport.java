@@ -22,12 +22,6 @@ public final class FileSupport {
 
   private FileSupport() {}
 
-  /** The directory for large temporary files: {@code TMPDIR}, which the JVM itself ignores. */
-  public static Path temporaryDirectory() {
-    String named = System.getenv().getOrDefault("TMPDIR", "");
-    return Path.of(named.isEmpty() ? System.getProperty("java.io.tmpdir") : named);
-  }
-
   /** Fsyncs a directory, so that the names of new and renamed files survive a power loss. */
   public static void syncDirectory(Path directory) throws IOException {
     try (FileChannel names = FileChannel.open(directory, StandardOpenOption.READ)) {

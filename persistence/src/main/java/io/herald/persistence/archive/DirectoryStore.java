@@ -4,6 +4,7 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.PrivateFiles;
 import io.herald.common.format.FileFormat;
 import io.herald.persistence.archive.SegmentArchive.Listed;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -133,10 +134,9 @@ final class DirectoryStore implements ObjectStore {
   }
 
   private FileChannel create(Path file) throws IOException {
-    var notOthers = PosixFilePermissions.fromString("rwxrwx---");
     synchronized (directories) {
-      Files.createDirectories(file.getParent(), PosixFilePermissions.asFileAttribute(notOthers));
-      return FileChannel.open(file, CREATE_NEW, WRITE);
+      PrivateFiles.createDirectories(file.getParent());
+      return PrivateFiles.open(file, CREATE_NEW, WRITE);
     }
   }
 

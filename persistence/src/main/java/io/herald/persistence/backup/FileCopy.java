@@ -8,7 +8,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.cluster.runtime.RandomName;
-import io.herald.common.file.FileSupport;
+import io.herald.common.file.PrivateFiles;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.journal.CopiedLog;
 import io.herald.persistence.journal.FileErrors;
@@ -73,7 +73,7 @@ final class FileCopy {
 
   /** Reads what follows the version, by way of a temporary file. */
   Point read(InputStream rest) throws IOException {
-    Path temporary = FileSupport.temporaryDirectory().resolve(RandomName.of("herald-backup-"));
+    Path temporary = PrivateFiles.temporaryDirectory().resolve(RandomName.of("herald-backup-"));
     var options = Set.of(CREATE_NEW, READ, WRITE, DELETE_ON_CLOSE);
     var ownerOnly =
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));

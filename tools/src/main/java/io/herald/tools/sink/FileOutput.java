@@ -5,6 +5,7 @@ import static io.herald.tools.pipe.PartOptions.require;
 import io.herald.client.ClientSettings;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
+import io.herald.common.file.PrivateFiles;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
@@ -51,8 +52,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
   @Option(
       names = "--output-dir",
       paramLabel = "DIR",
-      defaultValue = "/tmp",
-      description = "Directory for the files (default: ${DEFAULT-VALUE}).")
+      defaultValue = ".",
+      description = "Directory for the files (default: the current directory).")
   private String outputDirectory;
 
   @Option(
@@ -334,7 +335,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     /** False if the file exists and must not be appended to. */
     private boolean tryOpen() throws IOException {
       path = in(workDirectory);
-      Files.createDirectories(path.toAbsolutePath().getParent());
+      PrivateFiles.createDirectories(path.toAbsolutePath().getParent());
       if (isMoved() && FileStatus.exists(in(outputDirectory))) {
         return false;
       }
@@ -342,7 +343,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       safeBytes = Long.MAX_VALUE; // if this fails, the file is not truncated
       try {
         channel =
-            FileChannel.open(
+            PrivateFiles.open(
                 path,
                 StandardOpenOption.WRITE,
                 StandardOpenOption.APPEND,
@@ -449,7 +450,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     }
 
     private boolean tryMove(Path target) throws IOException {
-      Files.createDirectories(target.toAbsolutePath().getParent());
+      PrivateFiles.createDirectories(target.toAbsolutePath().getParent());
       try {
         FileSupport.link(target, path);
       } catch (FileAlreadyExistsException e) {

@@ -2,6 +2,7 @@ package io.herald.tools.sink;
 
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdInputStream;
+import io.herald.common.file.PrivateFiles;
 import io.herald.tools.pipe.Item;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -119,7 +120,7 @@ final class TarArchive implements AutoCloseable {
    */
   static TarArchive create(Path path, Compression compression) throws IOException {
     FileChannel channel =
-        FileChannel.open(path, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW);
+        PrivateFiles.open(path, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW);
     try {
       channel.tryLock();
       TarArchive archive = new TarArchive(channel, compression);

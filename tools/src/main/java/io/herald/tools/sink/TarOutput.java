@@ -3,6 +3,7 @@ package io.herald.tools.sink;
 import io.herald.client.ClientSettings;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
+import io.herald.common.file.PrivateFiles;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.sink.TarArchive.Compression;
@@ -88,7 +89,7 @@ public final class TarOutput extends BlockingOutput {
 
   @Override
   public void open() throws IOException {
-    Files.createDirectories(directory);
+    PrivateFiles.createDirectories(directory);
     try (DirectoryStream<Path> left = Files.newDirectoryStream(directory, "*" + PART)) {
       for (Path each : left) {
         if (TarArchive.repair(each, compression(each))) {

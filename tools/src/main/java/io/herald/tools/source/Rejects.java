@@ -1,14 +1,13 @@
 package io.herald.tools.source;
 
+import io.herald.common.file.PrivateFiles;
 import io.herald.common.retry.LogLimit;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
-import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,17 +27,10 @@ final class Rejects implements AutoCloseable {
   /** Opens the file. With null, rejected lines are only counted and logged. */
   Rejects(Path file) throws IOException {
     this.file = file;
-    this.channel = file == null ? null : open(file);
-  }
-
-  private static FileChannel open(Path file) throws IOException {
-    Set<StandardOpenOption> options = Set.of(StandardOpenOption.CREATE, StandardOpenOption.APPEND);
-    return file.getFileSystem().supportedFileAttributeViews().contains("posix")
-        ? FileChannel.open(
-            file,
-            options,
-            PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")))
-        : FileChannel.open(file, options);
+    this.channel =
+        file == null
+            ? null
+            : PrivateFiles.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
   }
 
   boolean areWanted() {

@@ -50,6 +50,8 @@ class FileOutputTest {
     Files.createFile(complete.resolve(first.topic())); // where a directory should be
     assertThatThrownBy(output::close).isInstanceOf(FileAlreadyExistsException.class);
     assertThat(complete.resolve("second/log-000000")).hasContent("line\n");
+    assertThat(Files.getPosixFilePermissions(complete.resolve("second/log-000000")))
+        .isEqualTo(PosixFilePermissions.fromString("rw-------"));
   }
 
   @ParameterizedTest
