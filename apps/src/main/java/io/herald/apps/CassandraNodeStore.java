@@ -13,6 +13,7 @@ import io.herald.cluster.membership.ClusterAgreement;
 import io.herald.common.format.DataFormat;
 import io.herald.config.CassandraSettings;
 import io.herald.config.DataSettings;
+import io.herald.config.Durability;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.persistence.cassandra.CassandraChecks;
@@ -73,7 +74,10 @@ final class CassandraNodeStore implements NodeStore {
     CassandraConnection connection =
         CassandraConnection.open(contact, settings.cluster().clusterJoinTimeout());
     try {
-      var durability = new CassandraDurability(connection, settings.store().durability());
+      boolean isRequired = settings.cassandra().requireDurableCassandra();
+      var durability =
+          new CassandraDurability(
+              connection, isRequired ? Durability.POWER : settings.store().durability());
       CassandraChecks checks = new CassandraChecks(connection, durability);
       List<String> warnings = checks.run();
       int writeBytesMax = checks.writeBytesMax();

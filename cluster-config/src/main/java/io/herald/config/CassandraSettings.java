@@ -3,6 +3,7 @@ package io.herald.config;
 import static io.herald.config.ValueType.DURATION;
 import static io.herald.config.ValueType.ENDPOINT;
 import static io.herald.config.ValueType.SECRET;
+import static io.herald.config.ValueType.SWITCH;
 import static io.herald.config.ValueType.TEXT;
 
 import java.time.Duration;
@@ -16,6 +17,7 @@ public record CassandraSettings(
     String cassandraDatacenter,
     String cassandraUsername,
     String cassandraPassword,
+    boolean requireDurableCassandra,
     Duration leaseDuration) {
   private static final Pattern KEYSPACE = Pattern.compile("[a-z][a-z0-9_]{0,47}");
 
@@ -45,6 +47,12 @@ public record CassandraSettings(
           .describedAs(
               "Password for --cassandra-username. Prefer the environment variable"
                   + " HERALD_CASSANDRA_PASSWORD, because flags are visible in the process list.");
+
+  static final Setting<Boolean> REQUIRE_DURABLE_CASSANDRA =
+      Setting.of("require-durable-cassandra", SWITCH, false)
+          .describedAs(
+              "Require a commitlog_sync that fsyncs before it acknowledges, even with"
+                  + " --durability=process.");
 
   static final Setting<Duration> LEASE_DURATION =
       Setting.of("lease-duration", DURATION, Duration.ofSeconds(8))

@@ -128,6 +128,7 @@ final class Samples {
       cassandra-datacenter east
       cassandra-username  herald
       cassandra-password  secret
+      require-durable-cassandra true
       lease-duration      9s
       """;
 

@@ -232,6 +232,9 @@ class SharedStoreClusterTest {
                 + " (periodic)")
         .contains("set commitlog_sync to batch or group", "--durability=process")
         .doesNotContain("ssword");
+    FailedStart.expect(
+        withPassword().with("--require-durable-cassandra=true"),
+        "Cassandra acknowledges writes before the fsync");
   }
 
   @Test
