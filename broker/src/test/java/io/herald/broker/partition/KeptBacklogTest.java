@@ -3,7 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.partition.PartitionWorld.Limits;
-import io.herald.broker.request.Change.EmptyTopic;
+import io.herald.broker.request.Change.DropHeld;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Discards;
 import io.herald.cluster.node.FormatInUse;
@@ -167,7 +167,7 @@ class KeptBacklogTest {
   void emptyingTheTopicDiscardsTheBacklog() {
     world.publish("a", "b");
     tail("a");
-    world.apply(new EmptyTopic());
+    world.apply(new DropHeld());
     world.stop();
     world.start(world.store());
     assertThat(count(Count.DEPTH)).isZero();
