@@ -56,7 +56,7 @@ class RestoredKeysAndBacklogTest {
       restored.post("/channel/create?topic=t&channel=c");
       Await.until(
           "the channel has each message once",
-          () -> restored.counts("t", "c").path("depth").asInt(),
+          () -> restored.get("/stats?format=json").at("/topics/0/channels/0/depth").asInt(),
           depth -> depth == MESSAGES);
     } finally {
       restored.stop();

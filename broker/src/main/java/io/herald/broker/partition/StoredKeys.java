@@ -51,6 +51,7 @@ final class StoredKeys {
   private long earliestMillis = Long.MAX_VALUE; // startup time, or earlier if the clock went back
   private int tasks;
   private boolean isBehind; // new keys wait for a block, and no more would fit in the manifest
+  private boolean hasMixedKinds; // the window has publishers' own keys among the automatic ones
   private boolean isStopped;
 
   StoredKeys(PartitionLog log, DedupWindow window) {
@@ -149,6 +150,7 @@ final class StoredKeys {
 
   /** Adds the keys of the manifest and of the open segment, which has just been recovered. */
   void recovered() {
+    hasMixedKinds = !window.canStoreAll();
     add(forManifest());
     count();
   }
@@ -172,6 +174,9 @@ final class StoredKeys {
 
   /** Why a publish with this key cannot be stored now, or null. */
   String rejection(DedupKey key) {
+    if (hasMixedKinds && window.canStoreAll() && !log.isDown()) {
+      recovered(); // the format has turned on, so the keys from before must no longer be evicted
+    }
     if (window.mayEvict(key) || !window.isOn()) {
       return null;
     } else if (isBehind) {

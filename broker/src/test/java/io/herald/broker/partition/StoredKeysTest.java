@@ -159,7 +159,8 @@ class StoredKeysTest {
     assertThat(blocks()).isZero();
 
     FormatInUse.of(world.kit.system()).turnOn(DataFormat.V6);
-    publish("k", KEYS, 2 * KEYS);
+    publish(AUTOMATIC, 0, 100);
+    assertThat(publish("k", KEYS - 50, 2 * KEYS)).isEqualTo(50);
     restart();
     assertThat(publish("k", KEYS - 50, 2 * KEYS)).isEqualTo(KEYS + 50);
   }

@@ -25,6 +25,7 @@ import io.herald.broker.partition.TopicListener;
 import io.herald.broker.youzan.YouzanCommands;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TransferDamper;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.routing.RemoteWatch;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
@@ -220,6 +221,7 @@ public final class SimulatedNode {
                 .orElseGet(() -> new EmbeddedStoreSetup(data)));
     NodeClock.resume(settings.node().clockFile(), line -> {});
     system = ActorSystem.create(Behaviors.empty(), "herald", setup);
+    FormatInUse.of(system).turnOn(DataFormat.NEWEST);
     world.running.add(this);
     store = EmbeddedStore.of(system);
     replicas.ifPresent(this::startReplication);
