@@ -9,7 +9,7 @@ import io.herald.common.format.DataFormat;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.http.response.ClusterResponse;
-import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -4,10 +4,10 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.config.NodeSettings;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsLoader;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.tools.StopSignals;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -163,7 +163,7 @@ final class LocalClusterCommand implements Callable<Integer> {
       }
     }
     Files.writeString(offsetFile(), offset + "\n", CREATE, WRITE, StandardOpenOption.SYNC);
-    PrivateDirectory.sync(directory);
+    FileSupport.syncDirectory(directory);
   }
 
   private String storedOffset() throws IOException {

@@ -8,7 +8,7 @@ import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
-import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;

@@ -20,7 +20,7 @@ import io.herald.config.Endpoint;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

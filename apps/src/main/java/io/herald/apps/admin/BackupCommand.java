@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.backup.BackupStream;
 import io.herald.persistence.backup.Destination;
@@ -8,7 +9,6 @@ import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.tools.MetricsServer;
 import io.herald.tools.StopSignals;
 import java.io.BufferedInputStream;
@@ -230,7 +230,7 @@ public final class BackupCommand implements Callable<Integer> {
         err.printf("%s may have the damaged records, so the new backup is %s%n", target, name);
       }
       Files.move(unfinished, name, StandardCopyOption.ATOMIC_MOVE);
-      PrivateDirectory.sync(target.getParent());
+      FileSupport.syncDirectory(target.getParent());
       return result;
     } finally {
       Files.deleteIfExists(unfinished);

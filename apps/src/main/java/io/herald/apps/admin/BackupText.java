@@ -1,6 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.common.retry.LogLimit;
+import io.herald.common.text.ProgressLines;
 import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointSink.Progress;
@@ -11,7 +12,6 @@ import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /** The output that the backup, restore and verify commands share. */
@@ -47,17 +47,9 @@ final class BackupText {
 
   /** Prints progress every few seconds. */
   static Progress progress(String action, PrintStream err, LongSupplier nanoTime) {
-    return new Progress() {
-      private long printedNanos = nanoTime.getAsLong();
-
-      @Override
-      public void advanced(long bytes, long total) {
-        if (nanoTime.getAsLong() - printedNanos > TimeUnit.SECONDS.toNanos(2)) {
-          printedNanos = nanoTime.getAsLong();
-          err.printf("%s %d of %d MiB%n", action, bytes >> 20, total >> 20);
-        }
-      }
-    };
+    var lines = new ProgressLines(err::println, nanoTime);
+    return (bytes, total) ->
+        lines.show(() -> "%s %d of %d MiB".formatted(action, bytes >> 20, total >> 20));
   }
 
   static Progress progress(String action, PrintStream err) {

@@ -7,8 +7,7 @@ import io.herald.apps.nsqd.NsqdImport;
 import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.request.OrderingRules;
-import io.herald.common.retry.Backoff;
-import io.herald.common.retry.LogLimit;
+import io.herald.common.retry.Retries;
 import io.herald.config.RuntimeSettings;
 import io.herald.http.response.HeraldJson;
 import io.herald.persistence.topic.SettingValues;
@@ -21,7 +20,6 @@ import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.PrintStream;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -40,7 +38,6 @@ import java.util.stream.Stream;
  * is repeated during a failover.
  */
 final class RestoreTarget {
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(5));
   private static final int PAGE = 1000;
 
   /** Comparing a channel's dead letters takes 16 bytes of heap for each. */
@@ -51,10 +48,6 @@ final class RestoreTarget {
   private static final String LARGEST_SIZE = Long.toString(1L << 50);
   private static final String WHEN_LIMITED = "when-limited";
 
-  private interface Request<T> {
-    T send() throws NodeException;
-  }
-
   /** A topic that exists; {@code messages} includes the finished ones that it retains. */
   record Existing(long messages, long held, int partitions, int keyPartitions, boolean isOrdered) {}
 
@@ -62,13 +55,20 @@ final class RestoreTarget {
   private final PrintStream err;
   private final String siteId;
   private final String runId = UUID.randomUUID().toString();
-  private final LogLimit retryLines = new LogLimit(Duration.ofSeconds(10));
+  private final Retries retries;
   private long batches;
 
   /** Fails at once if no node is reachable. */
   RestoreTarget(NodeClient client, PrintStream err) throws NodeException {
     this.client = client;
     this.err = err;
+    this.retries =
+        new Retries(
+            NsqdImport.RETRY_TIMEOUT,
+            failure -> failure instanceof NodeException known && known.isTemporary(),
+            err::println,
+            System::nanoTime,
+            LockSupport::parkNanos);
     this.siteId = readStore().siteId();
   }
 
@@ -77,12 +77,12 @@ final class RestoreTarget {
   }
 
   StoreInfo store() throws NodeException {
-    return retried(this::readStore);
+    return retries.run(this::readStore);
   }
 
   Optional<Existing> find(TopicName topic) throws NodeException {
     try {
-      JsonNode found = retried(() -> client.search(at("/topic/describe", topic)));
+      JsonNode found = retries.run(() -> client.search(at("/topic/describe", topic)));
       int partitions = 0;
       for (JsonNode row : found.path("partitions")) {
         partitions += row.path("priority").asText().equals(Priority.LOW.toString()) ? 0 : 1;
@@ -188,7 +188,7 @@ final class RestoreTarget {
 
   private void apply(TopicName topic, Map<String, ?> declaration) throws NodeException {
     byte[] body = HeraldJson.MAPPER.valueToTree(declaration).toString().getBytes(UTF_8);
-    retried(() -> client.change(at("/topic/apply", topic), body));
+    retries.run(() -> client.change(at("/topic/apply", topic), body));
   }
 
   void pause(TopicName topic, Optional<ChannelName> channel) throws NodeException {
@@ -208,7 +208,7 @@ final class RestoreTarget {
             .with("layout", batch.layout().name().toLowerCase(Locale.ROOT))
             .with("once", runId + "-" + batches++);
     byte[] body = batch.encode();
-    retried(() -> client.change(request, body));
+    retries.run(() -> client.change(request, body));
   }
 
   /**
@@ -227,7 +227,7 @@ final class RestoreTarget {
     long count = 0;
     for (String skip = "0"; skip != null; onPage.run()) {
       RequestTarget request = peek.with("limit", PAGE).with("skip", skip);
-      JsonNode page = retried(() -> client.search(request));
+      JsonNode page = retries.run(() -> client.search(request));
       count += page.path("messages").size();
       if (!page.path("unreadable").isEmpty()) {
         throw new NodeException(
@@ -266,23 +266,6 @@ final class RestoreTarget {
   }
 
   private void change(RequestTarget request) throws NodeException {
-    retried(() -> client.change(request));
-  }
-
-  private <T> T retried(Request<T> request) throws NodeException {
-    long begun = System.nanoTime();
-    for (int retries = 0; ; retries++) {
-      try {
-        return request.send();
-      } catch (NodeException failure) {
-        long waited = System.nanoTime() - begun;
-        if (!failure.isTemporary() || waited >= NsqdImport.RETRY_TIMEOUT.toNanos()) {
-          throw failure;
-        } else if (retryLines.allows(System.nanoTime())) {
-          err.println("retrying: " + failure.getMessage());
-        }
-        LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
-      }
-    }
+    retries.run(() -> client.change(request));
   }
 }

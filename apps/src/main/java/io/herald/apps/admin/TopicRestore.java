@@ -9,7 +9,7 @@ import io.herald.broker.imports.ImportBatch.Layout;
 import io.herald.broker.imports.ImportBatch.Message;
 import io.herald.broker.imports.ImportService.Disk;
 import io.herald.broker.imports.ImportService.StoreInfo;
-import io.herald.common.retry.LogLimit;
+import io.herald.common.text.ProgressLines;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.DeadLetterTopic;
@@ -19,7 +19,6 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -54,7 +53,7 @@ final class TopicRestore {
   private final TopicName name;
   private final RestoreTarget target;
   private final PrintStream err;
-  private final LogLimit progressLines = new LogLimit(Duration.ofSeconds(2));
+  private final ProgressLines progress;
   private final Map<ChannelName, ExtractedTopic> deadLetterTopics = new TreeMap<>();
   private ExtractedTopic topic;
   private volatile boolean isPartlyRestored;
@@ -73,7 +72,7 @@ final class TopicRestore {
     this.name = name;
     this.target = target;
     this.err = err;
-    var unused = progressLines.allows(System.nanoTime()); // a short run prints no progress
+    this.progress = new ProgressLines(err::println, System::nanoTime);
   }
 
   static void run(HttpOptions node, String topic, Extractor backup, PrintStream err)
@@ -188,7 +187,7 @@ final class TopicRestore {
     bytes += message.storedBytes();
     largestBody = Math.max(largestBody, message.body().length);
     if (messages % 1000 == 0) {
-      progress("found " + messages + " unfinished messages");
+      progress.show(() -> "found " + messages + " unfinished messages");
     }
   }
 
@@ -264,7 +263,8 @@ final class TopicRestore {
           "the dead letters in topic %s cannot be compared while it is paused; unpause it"
               .formatted(source.name()));
     }
-    Runnable comparing = () -> progress("comparing the dead letters of channel " + channel);
+    Runnable comparing =
+        () -> progress.show(() -> "comparing the dead letters of channel " + channel);
     Predicate<DeadLetter> exists = target.deadLetters(name, channel, comparing);
     for (int partition : source.state().spec().indexes()) {
       var batches = new Batches(source.name(), Optional.empty(), partition % found.partitions());
@@ -288,12 +288,6 @@ final class TopicRestore {
   /** Several channels and topics can share a dead-letter topic. */
   private boolean isFrom(ChannelName channel, DeadLetter letter) {
     return letter.topic().equals(name.value()) && letter.channel().equals(channel.value());
-  }
-
-  private void progress(String line) {
-    if (progressLines.allows(System.nanoTime())) {
-      err.println(line);
-    }
   }
 
   private void report() throws NodeException {
@@ -346,7 +340,7 @@ final class TopicRestore {
       target.append(to, areDeadLetters ? Optional.empty() : channel, partition, all);
       if (to.equals(name)) {
         restoredMessages += batch.size();
-        progress("restored %d of %d messages".formatted(restoredMessages, messages));
+        progress.show(() -> "restored %d of %d messages".formatted(restoredMessages, messages));
       } else {
         restoredLetters += batch.size();
       }

@@ -5,8 +5,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import io.herald.apps.nsqd.DiskQueue.Mark;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.DataDirectory;
-import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -56,7 +56,7 @@ final class ImportLog {
   /** Durably deletes the log of a data directory. */
   static void delete(Path store) throws IOException {
     Files.delete(fileIn(store));
-    PrivateDirectory.sync(store);
+    FileSupport.syncDirectory(store);
   }
 
   private void apply(String lines) {

@@ -5,10 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JacksonException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
@@ -89,8 +90,7 @@ record ImportRecord(Path file, Header header, boolean isFinished, long imported)
     ImportRecord record = new ImportRecord(directory.resolve(FILE), header, isFinished, imported);
     String text = record.firstLine() + JSON.writeValueAsString(header) + "\n";
     try {
-      PrivateDirectory.replace(record.file, text.getBytes(UTF_8));
-      PrivateDirectory.sync(directory);
+      DurableFile.replace(record.file, text.getBytes(UTF_8));
     } catch (IOException failure) {
       throw new IOException(
           "cannot write " + record.file + " (" + FileErrors.describe(failure) + ")", failure);
@@ -113,7 +113,7 @@ record ImportRecord(Path file, Header header, boolean isFinished, long imported)
   /** Durably deletes the record in a directory, if there is one. */
   static void delete(Path directory) throws IOException {
     Files.deleteIfExists(directory.resolve(FILE));
-    PrivateDirectory.sync(directory);
+    FileSupport.syncDirectory(directory);
   }
 
   private String firstLine() {

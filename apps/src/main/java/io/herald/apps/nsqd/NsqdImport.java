@@ -8,8 +8,8 @@ import io.herald.broker.imports.ImportService.Disk;
 import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
-import io.herald.common.retry.Backoff;
-import io.herald.common.retry.LogLimit;
+import io.herald.common.retry.Retries;
+import io.herald.common.text.ProgressLines;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,8 +36,6 @@ public final class NsqdImport {
   /** Long enough for a failover, or for a node to restart. */
   public static final Duration RETRY_TIMEOUT = Duration.ofMinutes(2);
 
-  private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(100), Duration.ofSeconds(5));
-
   /** Other writers share the disks, so their space is checked again after this many batches. */
   private static final int BATCHES_PER_CHECK = 16;
 
@@ -56,16 +54,11 @@ public final class NsqdImport {
     OTHER_FILES
   }
 
-  interface Call<T> {
-    T run() throws IOException;
-  }
-
   private final NsqdFiles files;
   private final Destination destination;
-  private final Duration retryTimeout;
+  final Retries retries;
   private final Consumer<String> progress;
-  private final LogLimit progressLines = new LogLimit(Duration.ofSeconds(2));
-  private final LogLimit retryLines = new LogLimit(Duration.ofSeconds(10));
+  private final ProgressLines progressLines;
   private final StoreInfo store;
   private Optional<ImportRecord> record;
   private Inventory inventory; // null until it is needed
@@ -82,7 +75,14 @@ public final class NsqdImport {
       throws IOException {
     this.files = files;
     this.destination = destination;
-    this.retryTimeout = retryTimeout;
+    this.retries =
+        new Retries(
+            retryTimeout,
+            Unavailable.class::isInstance,
+            progress,
+            System::nanoTime,
+            LockSupport::parkNanos);
+    this.progressLines = new ProgressLines(progress, System::nanoTime);
     this.progress = progress;
     this.record = ImportRecord.read(files.directory());
     this.store = destination.describe();
@@ -152,7 +152,7 @@ public final class NsqdImport {
   public void requireSpace() throws IOException {
     String alternative = imported() == 0 ? ", or let nsqd's consumers reduce the backlog" : "";
     var unused = inventory(); // reading the files can take minutes, so ask for the space afterward
-    for (Disk disk : retried(destination::describe).disks()) {
+    for (Disk disk : retries.run(destination::describe).disks()) {
       long needed = neededOn(disk);
       if (disk.availableBytes().isEmpty()) {
         throw new IOException(describe(disk, needed) + ". Start or remove that node first");
@@ -162,7 +162,7 @@ public final class NsqdImport {
     }
     for (var needed : inventory().bytesByTopicAfter(imported()).entrySet()) {
       Target topic = new Target(needed.getKey(), Optional.empty());
-      Optional<Long> available = retried(() -> destination.status(topic)).availableBytes();
+      Optional<Long> available = retries.run(() -> destination.status(topic)).availableBytes();
       if (available.isPresent() && available.get() < needed.getValue()) {
         throw new IOException(
             "the import needs %s in %s, whose limit-bytes leaves %s. Raise that limit%s"
@@ -199,7 +199,7 @@ public final class NsqdImport {
   public Set<String> findPauses() throws IOException {
     Set<String> pauses = new TreeSet<>();
     for (Entry entry : inventory().entries().stream().filter(Entry::isPaused).toList()) {
-      Status status = retried(() -> destination.status(entry.target()));
+      Status status = retries.run(() -> destination.status(entry.target()));
       if (!status.exists()) {
         pauses.add(NsqdFiles.nameOf(entry.target()));
       } else if (!status.paused()) {
@@ -283,7 +283,7 @@ public final class NsqdImport {
   }
 
   void declare(Target target, boolean pauses) throws IOException {
-    retried(
+    retries.run(
         () -> {
           destination.declare(store.siteId(), target, pauses);
           return target;
@@ -297,10 +297,8 @@ public final class NsqdImport {
       }
       for (List<Message> batch = batch(reader); !batch.isEmpty(); batch = batch(reader)) {
         append(entry, new ImportBatch(batch));
-        if (progressLines.suffix(System.nanoTime()) != null && batches > 1) {
-          progress.accept(
-              "imported %d of %d messages".formatted(imported(), inventory().messages()));
-        }
+        long total = inventory().messages();
+        progressLines.show(() -> "imported %d of %d messages".formatted(imported(), total));
       }
     }
     progress.accept(
@@ -330,14 +328,14 @@ public final class NsqdImport {
     ImportRecord before = record.orElseThrow();
     String key = before.header().id() + "-" + before.imported();
     if (++batches % BATCHES_PER_CHECK == 0) {
-      retried(this::requireSpaceLeft);
+      retries.run(this::requireSpaceLeft);
     }
     append(entry.target(), key, batch);
     record = Optional.of(before.with(false, before.imported() + batch.messages().size()));
   }
 
   void append(Target target, String key, ImportBatch batch) throws IOException {
-    retried(
+    retries.run(
         () -> {
           destination.append(store.siteId(), target, key, batch);
           return batch;
@@ -354,22 +352,5 @@ public final class NsqdImport {
       }
     }
     return now;
-  }
-
-  <T> T retried(Call<T> call) throws IOException {
-    long begun = System.nanoTime();
-    for (int retries = 0; ; retries++) {
-      try {
-        return call.run();
-      } catch (Unavailable failure) {
-        if (System.nanoTime() - begun >= retryTimeout.toNanos()) {
-          throw failure;
-        }
-        if (retryLines.suffix(System.nanoTime()) != null) {
-          progress.accept("retrying: " + failure.getMessage());
-        }
-        LockSupport.parkNanos(BACKOFF.delay(retries).toNanos());
-      }
-    }
   }
 }

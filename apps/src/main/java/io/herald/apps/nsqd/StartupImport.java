@@ -222,7 +222,7 @@ public final class StartupImport implements AutoCloseable {
     isRunning = true;
     try {
       new ImportMigration(
-              locked, nsqd, store, (target, key) -> nsqd.retried(() -> local.has(target, key)))
+              locked, nsqd, store, (target, key) -> nsqd.retries.run(() -> local.has(target, key)))
           .run();
     } finally {
       isRunning = false;

@@ -2,6 +2,7 @@ package io.herald.cluster.membership;
 
 import io.herald.cluster.membership.ClusterView.NodeProfile;
 import io.herald.cluster.node.NodeId;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.FileFormat;
 import io.herald.config.Endpoint;
@@ -9,16 +10,17 @@ import io.herald.config.NodeSettings;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.CharacterCodingException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -80,8 +82,8 @@ final class KnownMembers {
 
   private static void write(Path file, List<String> others) {
     try {
-      Path written = Files.write(file.resolveSibling(FILE + ".new"), others);
-      Files.move(written, file, StandardCopyOption.ATOMIC_MOVE);
+      String lines = others.stream().map(line -> line + "\n").collect(Collectors.joining());
+      DurableFile.replace(file, lines.getBytes(StandardCharsets.UTF_8));
     } catch (IOException failure) {
       LOG.warn(
           "Cannot write {}, so this node may not find its cluster after a restart"

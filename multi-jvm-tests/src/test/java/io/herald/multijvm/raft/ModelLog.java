@@ -8,8 +8,8 @@ import static java.nio.file.StandardOpenOption.WRITE;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.FileTask;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LogPosition;
 import io.herald.persistence.replicated.raft.RaftListener;
@@ -176,7 +176,8 @@ final class ModelLog implements RaftLog {
     }
     vote = new Vote(Long.parseLong(stored.group(1)), stored.group(2));
     files =
-        new RaftFiles(directory, PrivateDirectory::sync, listener.diskTimer(), listener.fsyncing());
+        new RaftFiles(
+            directory, FileSupport::syncDirectory, listener.diskTimer(), listener.fsyncing());
   }
 
   void store(Vote next) throws IOException {

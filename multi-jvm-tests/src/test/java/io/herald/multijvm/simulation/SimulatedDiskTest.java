@@ -8,9 +8,9 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.common.file.FileSupport;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.persistence.journal.DiskSpace;
-import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -34,7 +34,7 @@ class SimulatedDiskTest {
   void aNameAndItsContentEachNeedAnFsync() throws IOException {
     Files.writeString(file, "one");
     assertThat(durable()).isEmpty();
-    PrivateDirectory.sync(directory);
+    FileSupport.syncDirectory(directory);
     assertThat(durable()).isEqualTo(Map.of("a", ""));
     try (FileChannel channel = FileChannel.open(file, APPEND)) {
       channel.force(false);
@@ -45,7 +45,7 @@ class SimulatedDiskTest {
 
     assertThat(durable()).isEqualTo(Map.of("a", "one"));
     assertThat(contents(copy)).isEqualTo(Map.of("a", "one two"));
-    PrivateDirectory.sync(directory);
+    FileSupport.syncDirectory(directory);
     assertThat(durable()).isEmpty();
   }
 
@@ -75,7 +75,7 @@ class SimulatedDiskTest {
   @Test
   void anFsyncCoversMappedMemory() throws IOException {
     try (FileChannel channel = FileChannel.open(file, CREATE, READ, WRITE)) {
-      PrivateDirectory.sync(directory);
+      FileSupport.syncDirectory(directory);
       ByteBuffer memory = channel.map(FileChannel.MapMode.READ_WRITE, 0, 2);
       channel.write(US_ASCII.encode("xx"), 0);
       memory.put(0, (byte) 'y');

@@ -1,6 +1,7 @@
 package io.herald.multijvm.simulation;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.MissingSegments;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.PointCheck;
@@ -100,7 +101,7 @@ public final class StoreFiles {
           } else {
             PrivateDirectory.delete(away);
           }
-          PrivateDirectory.sync(away.getParent());
+          FileSupport.syncDirectory(away.getParent());
         });
   }
 

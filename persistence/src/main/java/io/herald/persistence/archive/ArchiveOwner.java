@@ -5,11 +5,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import akka.Done;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.FileErrors;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.RestoreMark;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -226,7 +226,6 @@ public final class ArchiveOwner {
   }
 
   private void write(String name, String text) throws IOException {
-    PrivateDirectory.replace(directory.resolve(name), (text + "\n").getBytes(UTF_8));
-    PrivateDirectory.sync(directory);
+    DurableFile.replace(directory.resolve(name), (text + "\n").getBytes(UTF_8));
   }
 }

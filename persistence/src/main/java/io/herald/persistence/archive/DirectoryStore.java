@@ -3,11 +3,12 @@ package io.herald.persistence.archive;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.file.PrivateFiles;
 import io.herald.common.format.FileFormat;
 import io.herald.persistence.archive.SegmentArchive.Listed;
-import io.herald.persistence.journal.PrivateDirectory;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -77,7 +78,7 @@ final class DirectoryStore implements ObjectStore {
       } catch (FileAlreadyExistsException byAnotherProcess) {
         // The restores of several nodes may share the directory.
       }
-      PrivateDirectory.sync(root.getParent());
+      FileSupport.syncDirectory(root.getParent());
     }
     boolean isEmpty = FileStatus.list(root).stream().allMatch(file -> file.endsWith("lost+found"));
     if (!FileStatus.exists(root.resolve(MARKER))) {
@@ -85,7 +86,7 @@ final class DirectoryStore implements ObjectStore {
         throw new IOException(root + " is not empty, and has no " + MARKER + " file");
       }
       Files.write(root.resolve(MARKER), new byte[0]);
-      PrivateDirectory.sync(root);
+      FileSupport.syncDirectory(root);
     }
   }
 
@@ -93,7 +94,7 @@ final class DirectoryStore implements ObjectStore {
   public void put(String key, Content content, Digest digest) throws IOException {
     if (!isInitialized()) {
       Files.write(root.resolve(MARKER), new byte[0]);
-      PrivateDirectory.sync(root);
+      FileSupport.syncDirectory(root);
     }
     requireMarker();
     Path file = root.resolve(key);
@@ -108,7 +109,7 @@ final class DirectoryStore implements ObjectStore {
       Files.deleteIfExists(temporary);
     }
     for (Path at = file; !at.equals(root); at = at.getParent()) {
-      PrivateDirectory.sync(at.getParent());
+      FileSupport.syncDirectory(at.getParent());
     }
     requireMarker();
   }
@@ -271,8 +272,7 @@ final class DirectoryStore implements ObjectStore {
 
   private synchronized void record(String current) throws IOException {
     if (seen != null) {
-      PrivateDirectory.replace(seen, current.getBytes(StandardCharsets.UTF_8));
-      PrivateDirectory.sync(seen.getParent());
+      DurableFile.replace(seen, current.getBytes(StandardCharsets.UTF_8));
     }
     recorded = current;
   }

@@ -8,7 +8,7 @@ import com.datastax.oss.driver.api.core.cql.Row;
 import io.herald.cluster.lease.LeaseTable;
 import io.herald.cluster.lease.ShardMap;
 import io.herald.config.DataSettings;
-import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

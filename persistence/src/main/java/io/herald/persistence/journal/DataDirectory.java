@@ -74,7 +74,7 @@ public final class DataDirectory implements AutoCloseable {
           "clock",
           "cluster-address",
           "cluster-members",
-          "cluster-members.new",
+          "cluster-members.tmp",
           "cluster-settings.json",
           "cluster-settings.json.tmp",
           "commit",

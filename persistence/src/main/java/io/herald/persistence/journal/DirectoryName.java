@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.cluster.runtime.RandomName;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.FileFormat;
 import java.io.IOException;
@@ -34,8 +35,7 @@ public final class DirectoryName {
       if (FileStatus.exists(file)) {
         name = new String(FileFormat.read(file), ISO_8859_1);
       } else {
-        PrivateDirectory.replace(file, name.getBytes(ISO_8859_1));
-        PrivateDirectory.sync(dataDirectory);
+        DurableFile.replace(file, name.getBytes(ISO_8859_1));
       }
     } catch (IOException failure) {
       LOG.warn(

@@ -1,9 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
-import io.herald.common.file.FileSupport;
 import java.io.IOException;
-import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
@@ -44,18 +42,6 @@ public final class PrivateDirectory {
             directory);
       }
     }
-  }
-
-  public static void sync(Path directory) throws IOException {
-    FileSupport.syncDirectory(directory);
-  }
-
-  /**
-   * Replaces a file atomically: after a power failure, it has either the old or the new content. To
-   * guarantee the new content, the caller must also fsync the directory.
-   */
-  public static void replace(Path file, byte[] content) throws IOException {
-    new Storage.Disk().replace(file, ByteBuffer.wrap(content));
   }
 
   /** Deletes a file or a directory tree. Does nothing if it does not exist. */

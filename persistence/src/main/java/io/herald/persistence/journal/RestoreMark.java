@@ -3,7 +3,9 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.format.FileFormat;
 import java.io.IOException;
 import java.io.InputStream;
@@ -54,8 +56,7 @@ public final class RestoreMark {
   }
 
   private static void replace(Path dataDirectory, String content) throws IOException {
-    PrivateDirectory.replace(dataDirectory.resolve(FILE), content.getBytes(US_ASCII));
-    PrivateDirectory.sync(dataDirectory);
+    DurableFile.replace(dataDirectory.resolve(FILE), content.getBytes(US_ASCII));
   }
 
   /** The backup point whose data the store has; empty if unknown, or once a node has used it. */
@@ -96,9 +97,9 @@ public final class RestoreMark {
 
   /** Durably removes the file, after making durable what replaces it in the same directory. */
   public static void remove(Path dataDirectory) throws IOException {
-    PrivateDirectory.sync(dataDirectory);
+    FileSupport.syncDirectory(dataDirectory);
     Files.deleteIfExists(dataDirectory.resolve(FILE));
-    PrivateDirectory.sync(dataDirectory);
+    FileSupport.syncDirectory(dataDirectory);
   }
 
   /**

@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.Storage.WriteBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -243,7 +244,7 @@ final class RestoredLog {
     for (Path each : List.of(directory, snapshots)) {
       if (FileStatus.exists(each)) {
         for (Path child : FileStatus.list(each)) {
-          PrivateDirectory.sync(child); // also works for a file
+          FileSupport.syncDirectory(child); // also works for a file
         }
         DISK.syncDirectory(each);
       }

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.format.DataFormat;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -93,7 +94,7 @@ public final class RestoredStore implements AutoCloseable {
 
   private void begin(String site) throws IOException {
     Files.writeString(mark(), site, StandardOpenOption.CREATE); // never empties an existing one
-    PrivateDirectory.sync(mark());
+    FileSupport.syncDirectory(mark());
     DISK.syncDirectory(data.path());
     Set<String> clean = CleanMark.read(data.cleanMark()).clean();
     Files.deleteIfExists(data.cleanMark());

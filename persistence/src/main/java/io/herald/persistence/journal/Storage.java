@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import java.io.IOException;
@@ -89,7 +90,7 @@ interface Storage {
 
   /** Replaces a file atomically. The replacement is durable once the directory has been fsynced. */
   default void replace(Path path, ByteBuffer content) throws IOException {
-    Path temporary = path.resolveSibling(path.getFileName() + ".tmp");
+    Path temporary = DurableFile.temporary(path);
     try (File file = create(temporary)) {
       file.writeFully(content, 0);
       file.force();
@@ -279,7 +280,7 @@ interface Storage {
 
     @Override
     public void syncDirectory(Path directory) throws IOException {
-      PrivateDirectory.sync(directory);
+      FileSupport.syncDirectory(directory);
     }
 
     static File openToRead(Path path) throws IOException {

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.FileFormat;
 import io.herald.common.retry.LogLimit;
@@ -16,9 +17,9 @@ import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
@@ -153,7 +154,7 @@ public final class FilesInput implements Input {
     if (positionsFile != null) {
       own.add(positionsFile);
       own.add(Positions.sibling(positionsFile, Positions.LOCK));
-      own.add(Positions.sibling(positionsFile, Positions.NEXT));
+      own.add(DurableFile.temporary(positionsFile));
     }
     if (options.rejectsFile() != null) {
       own.add(options.rejectsFile());
@@ -288,7 +289,6 @@ public final class FilesInput implements Input {
     private static final ObjectMapper JSON =
         new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final String LOCK = ".lock";
-    private static final String NEXT = ".new";
 
     private final Path file;
     private final FileChannel lock;
@@ -358,12 +358,8 @@ public final class FilesInput implements Input {
       for (FilePosition position : positions) {
         text.append(JSON.writeValueAsString(position)).append('\n');
       }
-      Path next = sibling(file, NEXT);
-      Files.writeString(next, text);
-      try (FileChannel channel = FileChannel.open(next, StandardOpenOption.WRITE)) {
-        channel.force(true);
-      }
-      Files.move(next, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
+      DurableFile.replaceWithoutDirectorySync(
+          file, text.toString().getBytes(StandardCharsets.UTF_8));
       written = positions;
     }
 

@@ -3,11 +3,11 @@ package io.herald.persistence.replicated.disk;
 import akka.Done;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.file.IoCallable;
 import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.Replication;
 import io.herald.persistence.journal.RestoreMark;
 import io.herald.persistence.replicated.membership.DiskIdentity;
@@ -142,7 +142,7 @@ public final class Detachment {
     } else {
       GroupDirectory.deleteAll(directory);
     }
-    PrivateDirectory.sync(store.dataDirectory().path());
+    FileSupport.syncDirectory(store.dataDirectory().path());
   }
 
   /** Where the Raft logs are kept if they may have entries that could not be applied. */
@@ -170,7 +170,7 @@ public final class Detachment {
       sync(store);
     }
     GroupDirectory.deleteAll(detachment.files(group));
-    PrivateDirectory.sync(directory);
+    FileSupport.syncDirectory(directory);
     identity.update(own -> own.releasing(group));
   }
 
@@ -181,7 +181,7 @@ public final class Detachment {
 
   private static void begin(Path directory) throws IOException {
     Files.write(directory.resolve(BEGUN), new byte[0]);
-    PrivateDirectory.sync(directory);
+    FileSupport.syncDirectory(directory);
   }
 
   private Outcome run() throws IOException {

@@ -4,6 +4,7 @@ import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -192,7 +193,7 @@ public record StartupDiskCheck(
     PrivateDirectory.create(next);
     first.write(next);
     Files.move(next, directory, StandardCopyOption.ATOMIC_MOVE);
-    PrivateDirectory.sync(directory.getParent());
+    FileSupport.syncDirectory(directory.getParent());
     return first;
   }
 
@@ -386,7 +387,7 @@ public record StartupDiskCheck(
     } else {
       Files.createDirectories(GroupDirectory.quarantine(group));
     }
-    PrivateDirectory.sync(group.getParent());
+    FileSupport.syncDirectory(group.getParent());
   }
 
   private List<Path> files(DiskIdentity own) {

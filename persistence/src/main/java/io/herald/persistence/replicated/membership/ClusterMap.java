@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.config.Endpoint;
+import io.herald.persistence.serialization.Json;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;

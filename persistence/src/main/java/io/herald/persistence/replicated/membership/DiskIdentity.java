@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.RestoreMark;
+import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Collection;

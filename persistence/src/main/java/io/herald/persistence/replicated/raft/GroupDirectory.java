@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.raft;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
@@ -48,7 +49,7 @@ public final class GroupDirectory {
   /** Without the fsync, a power failure could undo the rename, but not the deletions. */
   private static void deleteRenamed(Path gone) throws IOException {
     if (FileStatus.exists(gone)) {
-      PrivateDirectory.sync(gone.getParent());
+      FileSupport.syncDirectory(gone.getParent());
       PrivateDirectory.delete(gone);
     }
   }

@@ -1,6 +1,6 @@
 package io.herald.persistence.replicated.ratis;
 
-import io.herald.persistence.journal.PrivateDirectory;
+import io.herald.common.file.FileSupport;
 import io.herald.persistence.replicated.raft.LogPosition;
 import io.herald.persistence.replicated.raft.RaftListener;
 import io.herald.persistence.replicated.raft.RequestFilter;
@@ -54,7 +54,8 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
     division = server.getDivision(group);
     directory = storage.getStorageDir().getRoot().toPath();
     files =
-        new RaftFiles(directory, PrivateDirectory::sync, listener.diskTimer(), listener.fsyncing());
+        new RaftFiles(
+            directory, FileSupport::syncDirectory, listener.diskTimer(), listener.fsyncing());
     listener.diskTimer().run("fsync of", directory, files::makeDurable);
     files.begin(RaftPeers.peers(listener.founders()));
     listener.onOpen(new RatisGroup(division, new RatisReplicaLog(division, files), transport));

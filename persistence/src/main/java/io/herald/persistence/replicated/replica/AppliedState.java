@@ -1,8 +1,8 @@
 package io.herald.persistence.replicated.replica;
 
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.FileFormat;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.raft.DamagedException;
 import io.herald.persistence.replicated.raft.GroupDirectory;
@@ -138,8 +138,7 @@ public record AppliedState(
     termStarts.forEach((each, first) -> content.putLong(each).putLong(first));
     content.putLong(0, checksum(content.array()));
     Files.createDirectories(file.getParent());
-    PrivateDirectory.replace(file, content.array());
-    PrivateDirectory.sync(file.getParent());
+    DurableFile.replace(file, content.array());
   }
 
   private static Path file(Path group) {

@@ -5,7 +5,7 @@ import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChange.UnreadableException;
 import io.herald.persistence.replicated.membership.ClusterMap;
-import io.herald.persistence.replicated.membership.Json;
+import io.herald.persistence.serialization.Json;
 import io.herald.persistence.serialization.Lz4;
 import java.io.IOException;
 import java.io.UncheckedIOException;

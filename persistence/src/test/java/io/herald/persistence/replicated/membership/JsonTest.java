@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.membership;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Optional;

@@ -1,11 +1,12 @@
 package io.herald.persistence.replicated.ratis.workarounds;
 
 import io.herald.cluster.runtime.BusyTime;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.format.FileFormat;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.FileTask;
-import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.persistence.journal.VersionField;
 import io.herald.persistence.replicated.raft.DamagedException;
 import io.herald.persistence.replicated.raft.GroupDirectory;
@@ -175,7 +176,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   public void begin(List<RaftPeer> founders) throws IOException {
     Path file = directory.resolve(CONFIGURATION);
     if (!founders.isEmpty() && !FileStatus.exists(file)) {
-      PrivateDirectory.replace(
+      DurableFile.replaceWithoutDirectorySync(
           file,
           LogEntryProto.newBuilder()
               .setConfigurationEntry(
@@ -192,7 +193,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
    * one rejects every candidate, although its leader may already have made it a member.
    */
   public static void syncConfiguration(Path group) throws IOException {
-    PrivateDirectory.sync(current(group));
+    FileSupport.syncDirectory(current(group));
   }
 
   /** The configuration that Ratis keeps outside a group's log; empty if there is none. */
@@ -479,8 +480,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
 
   /** Durably marks a stopped replica's tail as suspect. Do this before the tail is discarded. */
   public static void suspectTail(Path group) throws IOException {
-    PrivateDirectory.replace(suspectMarker(group), new byte[0]);
-    PrivateDirectory.sync(current(group));
+    DurableFile.replace(suspectMarker(group), new byte[0]);
   }
 
   /** Whether {@link #checkTail} has failed, and no leader has confirmed the log since. */
@@ -624,7 +624,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     if (!keepVote(current(group))) {
       throw new IOException("the vote could not be written");
     }
-    PrivateDirectory.sync(current(group));
+    FileSupport.syncDirectory(current(group));
   }
 
   /**
@@ -637,7 +637,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     Optional<String> vote = intactVote(current(group), VOTE);
     Optional<String> kept = intactVote(current(group), KEPT_VOTE);
     if (term(kept) > term(vote)) {
-      PrivateDirectory.replace(
+      DurableFile.replaceWithoutDirectorySync(
           current(group).resolve(VOTE), kept.orElseThrow().getBytes(StandardCharsets.ISO_8859_1));
     } else if (vote.isEmpty() && !hasNoEntries(group)) {
       throw new DamagedException("the last vote in " + group + " cannot be read");
@@ -672,7 +672,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   private static synchronized boolean keepVote(Path current) throws IOException {
     Optional<String> vote = intactVote(current, VOTE);
     if (vote.isPresent()) {
-      PrivateDirectory.replace(
+      DurableFile.replaceWithoutDirectorySync(
           current.resolve(KEPT_VOTE), vote.get().getBytes(StandardCharsets.ISO_8859_1));
     }
     return vote.isPresent();

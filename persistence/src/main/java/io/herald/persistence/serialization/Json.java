@@ -1,4 +1,4 @@
-package io.herald.persistence.replicated.membership;
+package io.herald.persistence.serialization;
 
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.databind.DeserializationContext;
@@ -9,15 +9,15 @@ import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.std.ToStringSerializer;
 import com.fasterxml.jackson.datatype.jdk8.Jdk8Module;
+import io.herald.common.file.DurableFile;
 import io.herald.common.format.FileFormat;
 import io.herald.config.Endpoint;
-import io.herald.persistence.journal.PrivateDirectory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
-/** The encoding of small records that nodes exchange or store alongside the Raft logs. */
+/** The encoding of small records that nodes exchange, or keep in files of their own. */
 public final class Json {
   private static final ObjectMapper MAPPER =
       JsonMapper.builder()
@@ -50,8 +50,7 @@ public final class Json {
 
   /** Atomically and durably replaces a file with a record and its {@link FileFormat}. */
   public static void writeFile(Path file, Object record) throws IOException {
-    PrivateDirectory.replace(file, write(FileFormat.withVersion(MAPPER.valueToTree(record))));
-    PrivateDirectory.sync(file.getParent());
+    DurableFile.replace(file, write(FileFormat.withVersion(MAPPER.valueToTree(record))));
   }
 
   /** Reads what {@link #writeFile} has stored. Rejects the file of a later release. */
