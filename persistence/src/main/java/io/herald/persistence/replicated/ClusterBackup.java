@@ -25,7 +25,7 @@ final class ClusterBackup implements BackupSource {
   private static final Duration HOLD_WAIT = Duration.ofSeconds(1);
 
   private final Runnable requireAdmitted;
-  private final GroupMembership members;
+  private final KnownNodes nodes;
   private final RemoteBackupPart.Source local;
   private final LocalReplicas replicas;
   private final StatusExchange exchange;
@@ -34,19 +34,22 @@ final class ClusterBackup implements BackupSource {
   private final RaftLeadership leadership;
 
   ClusterBackup(
-      GroupMembership members,
+      StoredIdentity identity,
+      List<LocalReplica> groups,
+      RaftLeadership leadership,
+      KnownNodes nodes,
       LocalReplicas replicas,
       StatusExchange exchange,
       RemoteBackupPart.Source local,
       Runnable requireAdmitted) {
     this.requireAdmitted = requireAdmitted;
-    this.members = members;
+    this.nodes = nodes;
     this.local = local;
     this.replicas = replicas;
     this.exchange = exchange;
-    this.identity = members.identity();
-    this.groups = members.groups();
-    this.leadership = members.leadership();
+    this.identity = identity;
+    this.groups = groups;
+    this.leadership = leadership;
   }
 
   @Override
@@ -66,7 +69,7 @@ final class ClusterBackup implements BackupSource {
     local.hold(id, isHeld);
     CompletableFuture<Void> told =
         CompletableFuture.allOf(
-            members.otherNodes().stream()
+            nodes.others().stream()
                 .map(node -> RemoteBackupPart.hold(exchange, node, id, isHeld))
                 .toArray(CompletableFuture<?>[]::new));
     if (isHeld) {

@@ -10,7 +10,10 @@ import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.Survey;
+import io.herald.persistence.replicated.replica.LocalReplica;
 import io.herald.persistence.replicated.replica.ReplicaGroup;
+import io.herald.persistence.replicated.replica.StoredIdentity;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -38,7 +41,11 @@ final class Controller {
   private static final Duration COMMIT_LIMIT = Duration.ofSeconds(10);
 
   private final Duration replaceAfter;
-  private final GroupMembership members;
+  private final StoredIdentity identity;
+  private final List<LocalReplica> groups;
+  private final RaftLeadership leadership;
+  private final PeerStatuses statuses;
+  private final KnownNodes nodes;
   private final Supplier<Survey> survey;
 
   // The following fields are guarded by this object's lock.
@@ -47,19 +54,30 @@ final class Controller {
   private long changedNanos;
   private List<String> warnings = List.of();
 
-  Controller(GroupMembership members, Supplier<Survey> survey) {
-    this.replaceAfter = members.settings().replaceAfter();
-    this.members = members;
+  Controller(
+      ReplicaSettings settings,
+      StoredIdentity identity,
+      List<LocalReplica> groups,
+      RaftLeadership leadership,
+      PeerStatuses statuses,
+      KnownNodes nodes,
+      Supplier<Survey> survey) {
+    this.replaceAfter = settings.replaceAfter();
+    this.identity = identity;
+    this.groups = groups;
+    this.leadership = leadership;
+    this.statuses = statuses;
+    this.nodes = nodes;
     this.survey = survey;
   }
 
   private ReplicaGroup group() {
-    return members.groups().get(KeySpace.METADATA).group();
+    return groups.get(KeySpace.METADATA).group();
   }
 
   /** Whether this node is the controller. Does not block. */
   boolean isActive() {
-    return !members.groups().isEmpty() && group().leadingTerm() > 0;
+    return !groups.isEmpty() && group().leadingTerm() > 0;
   }
 
   /** The next assignment of replicas, without rebalancing. Works on any node; does not block. */
@@ -68,7 +86,7 @@ final class Controller {
   }
 
   private Placement.Plan plan(Survey all, boolean isCalm) {
-    return Placement.plan(all, members.statuses().silences(), replaceAfter, isCalm);
+    return Placement.plan(all, statuses.silences(), replaceAfter, isCalm);
   }
 
   /** If this node is the controller, plans where the replicas belong and commits any change. */
@@ -78,12 +96,12 @@ final class Controller {
     }
     try {
       begin();
-      Set<Endpoint> now = members.statuses().trusted().keySet();
+      Set<Endpoint> now = statuses.trusted().keySet();
       changedNanos = now.equals(responding) ? changedNanos : NodeClock.monotonicNanos();
       responding = now;
       Survey all = survey.get();
       boolean isStable = NodeClock.monotonicNanos() - changedNanos >= CALM_NANOS;
-      Placement.Plan plan = plan(all, isStable && members.leadership().damper().mayBalance());
+      Placement.Plan plan = plan(all, isStable && leadership.damper().mayBalance());
       commit(all.map(), plan.map());
       if (isStable) {
         plan.warnings().stream()
@@ -113,7 +131,7 @@ final class Controller {
       throw new IOException("this node does not lead the metadata group");
     }
     if (now != term) {
-      var unused = members.statuses().fetch(members.nodes());
+      var unused = statuses.fetch(nodes.all());
       term = now;
       changedNanos = NodeClock.monotonicNanos();
     }
@@ -126,10 +144,10 @@ final class Controller {
     NodeRuntime runtime = NodeRuntime.current();
     runtime.await(
         runtime.completeAfter(COMMIT_LIMIT, group().commit(term, after), Done.getInstance()));
-    if (!members.identity().map().assignment().equals(after.assignment())) {
+    if (!identity.map().assignment().equals(after.assignment())) {
       throw new IOException("the metadata group has not confirmed the change");
     }
-    members.statuses().announce();
+    statuses.announce();
     if (before.assignment().version() > 0) {
       after.nodes().stream()
           .filter(node -> !before.nodes().contains(node))

@@ -6,6 +6,7 @@ import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.disk.DiskMonitor;
+import io.herald.persistence.replicated.disk.ReplicaRestarter;
 import io.herald.persistence.replicated.membership.NodeHealth;
 import io.herald.persistence.replicated.membership.NodeHealth.Condition;
 import io.herald.persistence.replicated.membership.NodeHealth.DiskWait;
@@ -29,7 +30,8 @@ final class HealthTask {
   /** A neighbor's report is fresh if it has arrived within this time. */
   private static final long FRESH_NANOS = TimeUnit.MILLISECONDS.toNanos(1500);
 
-  private final GroupMembership members;
+  private final ReplicaRestarter restarter;
+  private final KnownNodes nodes;
   private final LocalReplicas replicas;
   private final HealthMonitor health;
   private final Standings standings;
@@ -47,7 +49,12 @@ final class HealthTask {
   private int samples;
 
   HealthTask(
-      GroupMembership members,
+      EmbeddedStore store,
+      List<LocalReplica> groups,
+      RaftLeadership leadership,
+      PeerStatuses statuses,
+      ReplicaRestarter restarter,
+      KnownNodes nodes,
       LocalReplicas replicas,
       HealthMonitor health,
       Standings standings,
@@ -55,7 +62,8 @@ final class HealthTask {
       StartupProgress startup,
       DiskMonitor disk,
       PeerTask peerTask) {
-    this.members = members;
+    this.restarter = restarter;
+    this.nodes = nodes;
     this.replicas = replicas;
     this.health = health;
     this.standings = standings;
@@ -63,10 +71,10 @@ final class HealthTask {
     this.startup = startup;
     this.disk = disk;
     this.peerTask = peerTask;
-    this.store = members.store();
-    this.groups = members.groups();
-    this.leadership = members.leadership();
-    this.statuses = members.statuses();
+    this.store = store;
+    this.groups = groups;
+    this.leadership = leadership;
+    this.statuses = statuses;
   }
 
   void start() {
@@ -82,7 +90,7 @@ final class HealthTask {
     long now = NodeClock.monotonicNanos();
     groups.forEach(each -> each.group().queue().expire(now));
     groups.forEach(this::timeRaft);
-    Set<Endpoint> neighbors = groups.isEmpty() ? Set.of() : members.neighbors();
+    Set<Endpoint> neighbors = groups.isEmpty() ? Set.of() : nodes.neighbors();
     List<DiskWait> others = diskWaits(statuses.trusted(), neighbors);
     boolean areFresh =
         diskWaits(statuses.receivedSince(now - FRESH_NANOS), neighbors).equals(others);
@@ -141,8 +149,7 @@ final class HealthTask {
           .stall()
           .ifPresent(
               stall -> problems.put(Condition.DISK_STALLED, "its disk is stalled. " + stall));
-      members
-          .restarter()
+      restarter
           .failure()
           .or(disk::failure)
           .ifPresent(

@@ -35,6 +35,7 @@ final class JoinTask {
   /** Once this node has joined its groups, the task does its work only on every fifth run. */
   private static final int RUNS_PER_CHECK = 5;
 
+  private final KnownNodes nodes;
   private final GroupMembership members;
   private final LocalReplicas replicas;
   private final StatusReporter reporter;
@@ -53,24 +54,32 @@ final class JoinTask {
   private int runs;
 
   JoinTask(
+      ReplicaSettings settings,
+      EmbeddedStore store,
+      StoredIdentity identity,
+      List<LocalReplica> groups,
+      RaftLeadership leadership,
+      PeerStatuses statuses,
+      KnownNodes nodes,
       GroupMembership members,
       LocalReplicas replicas,
       StatusReporter reporter,
       StartupProgress startup,
       HealthTask health,
       TaskThreads calls) {
+    this.nodes = nodes;
     this.members = members;
     this.replicas = replicas;
     this.reporter = reporter;
     this.startup = startup;
     this.health = health;
     this.calls = calls;
-    this.settings = members.settings();
-    this.store = members.store();
-    this.identity = members.identity();
-    this.groups = members.groups();
-    this.leadership = members.leadership();
-    this.statuses = members.statuses();
+    this.settings = settings;
+    this.store = store;
+    this.identity = identity;
+    this.groups = groups;
+    this.leadership = leadership;
+    this.statuses = statuses;
     this.restored = identity.current().restored();
   }
 
@@ -169,17 +178,17 @@ final class JoinTask {
 
   /** Records what this node's startup is waiting for. Returns a reason if it must not start. */
   private Optional<String> discover() {
-    statuses.request(members.neighbors());
+    statuses.request(nodes.neighbors());
     Map<Endpoint, NodeStatus> answers =
         statuses.all(); // includes untrusted nodes, such as those with a new disk
     NodeStatus own = reporter.ownStatus();
-    if (Admission.isGone(own, members.otherNodes(), answers)) {
+    if (Admission.isGone(own, nodes.others(), answers)) {
       return Optional.of(
           "the cluster that this node was about to join no longer exists. Restart this node");
     }
     Map<Endpoint, NodeStatus> peers = statuses.trusted();
     replicas.limitChanges(peers);
-    startup.obstacle(members.obstacle(own, answers));
+    startup.obstacle(nodes.obstacle(own, answers));
     return peers.isEmpty() // a seed from another cluster is fatal only if there are no peers
         ? Admission.otherCluster(settings.cluster(), identity.current().cluster(), answers)
             .map(Admission.Entry::reason)

@@ -37,7 +37,7 @@ import org.slf4j.LoggerFactory;
 final class LocalReplicas {
   private static final Logger LOG = LoggerFactory.getLogger(LocalReplicas.class);
 
-  private final GroupMembership members;
+  private final KnownNodes nodes;
   private final RaftNode raft;
   private final TaskThreads calls;
   private final StartupProgress startup;
@@ -54,24 +54,30 @@ final class LocalReplicas {
   private volatile boolean isClosing;
 
   LocalReplicas(
-      GroupMembership members,
+      ReplicaSettings settings,
+      EmbeddedStore store,
+      StoredIdentity identity,
+      List<LocalReplica> groups,
+      RaftLeadership leadership,
+      PeerStatuses statuses,
+      KnownNodes nodes,
       RaftNode raft,
       TaskThreads calls,
       StartupProgress startup,
       RemoteBackupPart.Source backups,
       List<Path> entriesAtStart) {
-    this.members = members;
+    this.nodes = nodes;
     this.raft = raft;
     this.calls = calls;
     this.startup = startup;
     this.backups = backups;
     this.entriesAtStart = entriesAtStart;
-    this.settings = members.settings();
-    this.store = members.store();
-    this.identity = members.identity();
-    this.groups = members.groups();
-    this.leadership = members.leadership();
-    this.statuses = members.statuses();
+    this.settings = settings;
+    this.store = store;
+    this.identity = identity;
+    this.groups = groups;
+    this.leadership = leadership;
+    this.statuses = statuses;
     this.budget = new RaftBudget(settings);
   }
 
@@ -149,7 +155,7 @@ final class LocalReplicas {
 
   private void leaderHasChanged() {
     leadership.onRaftEvent();
-    if (startup.hasStarted() && members.haveLeaders()) {
+    if (startup.hasStarted() && nodes.haveLeaders()) {
       startup.onLeadersElected();
     }
   }
@@ -163,7 +169,7 @@ final class LocalReplicas {
     boolean hasJoined =
         !startup.isAdmitted()
             && startup.onGroups(
-                groups.stream().map(members::progress).toList(), NodeClock.monotonicNanos());
+                groups.stream().map(nodes::progress).toList(), NodeClock.monotonicNanos());
     if (hasJoined) {
       startup.admit();
     }

@@ -6,6 +6,7 @@ import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
@@ -15,7 +16,10 @@ import io.herald.persistence.replicated.membership.Removal;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.peer.StatusExchange;
+import io.herald.persistence.replicated.replica.LocalReplica;
 import io.herald.persistence.replicated.replica.RemoteReplica;
+import io.herald.persistence.replicated.replica.StoredIdentity;
+import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -41,7 +45,13 @@ import org.slf4j.LoggerFactory;
  * @param seeds polls the seeds and other known nodes while this node has not joined a cluster
  */
 record OperatorRequests(
-    GroupMembership members,
+    ReplicaSettings settings,
+    EmbeddedStore store,
+    StoredIdentity identity,
+    List<LocalReplica> groups,
+    RaftLeadership leadership,
+    PeerStatuses statuses,
+    KnownNodes nodes,
     Controller controller,
     Contacts contacts,
     StatusExchange exchange,
@@ -109,13 +119,13 @@ record OperatorRequests(
 
   /** Refreshes the statuses of the responsive nodes only; the others would delay every request. */
   private Survey freshSurvey() {
-    var unused = members.statuses().fetch(members.statuses().trusted().keySet());
+    var unused = statuses.fetch(statuses.trusted().keySet());
     return survey.get();
   }
 
   private Endpoint controllerAddress() throws IOException {
     Optional<ReplicaStatus> leader = survey.get().leader(KeySpace.METADATA);
-    Optional<String> problem = members.leadership().unavailableReason(KeySpace.METADATA);
+    Optional<String> problem = leadership.unavailableReason(KeySpace.METADATA);
     if (leader.isEmpty() && problem.isPresent()) {
       throw new IllegalStateException("the members cannot be changed. " + problem.get());
     }
@@ -128,13 +138,12 @@ record OperatorRequests(
   /** Sends a recovery request to the responding node with the lowest address, which runs it. */
   RecoveryReport recover(Set<Endpoint> lost, boolean isDryRun) throws IOException {
     Stream<Endpoint> survivors =
-        members.groups().isEmpty()
+        groups.isEmpty()
             ? seeds.get().values().stream()
                 .filter(node -> !node.clusterId().isEmpty())
                 .map(node -> node.self().node())
             : Stream.concat(
-                Stream.of(members.settings().self()),
-                members.statuses().fetch(members.nodes()).keySet().stream());
+                Stream.of(settings.self()), statuses.fetch(nodes.all()).keySet().stream());
     Endpoint coordinator =
         survivors
             .min(Comparator.comparing(Endpoint::toString))
@@ -151,7 +160,7 @@ record OperatorRequests(
 
   private <T> T send(Endpoint node, Request request, Class<T> result) throws IOException {
     Response response =
-        node.equals(members.settings().self())
+        node.equals(settings.self())
             ? handle(request)
             : exchange.call(node, request, Response.class);
     if (response.rejection().isPresent()) {
@@ -184,8 +193,8 @@ record OperatorRequests(
   }
 
   private List<String> topicsIn(int group) throws IOException {
-    KeySpace keys = members.identity().map().keys();
-    return members.store().ids().stream()
+    KeySpace keys = identity.map().keys();
+    return store.ids().stream()
         .filter(id -> keys.groupOf(id) == group)
         .map(id -> TopicOrPartition.of(id).topic())
         .distinct()
@@ -195,10 +204,10 @@ record OperatorRequests(
 
   /** The bytes in this node's store, by Raft group, including damaged and former replicas. */
   private long[] storedBytes() throws IOException {
-    KeySpace keys = members.identity().map().keys();
+    KeySpace keys = identity.map().keys();
     var bytes = new long[keys.groups()];
-    for (String id : members.store().ids()) {
-      bytes[keys.groupOf(id)] += StoreCopy.originalBytes(members.store(), List.of(id));
+    for (String id : store.ids()) {
+      bytes[keys.groupOf(id)] += StoreCopy.originalBytes(store, List.of(id));
     }
     return bytes;
   }
@@ -230,8 +239,8 @@ record OperatorRequests(
               restart.survivors()));
     }
     if (!isDryRun) {
-      members.identity().update(own -> own.learning(recovery.map()));
-      members.statuses().announce();
+      identity.update(own -> own.learning(recovery.map()));
+      statuses.announce();
       groups.forEach(
           group ->
               LOG.warn(
@@ -244,21 +253,20 @@ record OperatorRequests(
 
   /** Polls all nodes and returns those that respond. Throws if their cluster maps still differ. */
   private Set<Endpoint> awaitAgreement(Set<Endpoint> lost) throws IOException {
-    Set<Endpoint> asked = new HashSet<>(members.nodes());
+    Set<Endpoint> asked = new HashSet<>(nodes.all());
     asked.addAll(lost);
     Survey known = survey.get(); // also finds members that are not registered yet
     known.map().groups().forEach(group -> asked.addAll(known.involved(group.number())));
-    Optional<String> removal = members.identity().current().removalReason();
+    Optional<String> removal = identity.current().removalReason();
     if (removal.isPresent()) {
       throw new IllegalStateException(removal.get());
     }
-    if (members.statuses().fetch(asked).values().stream()
-        .anyMatch(node -> node.map().isPresent())) {
-      members.statuses().announce();
+    if (statuses.fetch(asked).values().stream().anyMatch(node -> node.map().isPresent())) {
+      statuses.announce();
       throw new IOException("the nodes are still applying an earlier change");
     }
-    asked.retainAll(members.statuses().all().keySet());
-    asked.add(members.settings().self());
+    asked.retainAll(statuses.all().keySet());
+    asked.add(settings.self());
     return asked;
   }
 }

@@ -10,6 +10,7 @@ import io.herald.persistence.replicated.membership.PollSchedule;
 import io.herald.persistence.replicated.membership.Survey;
 import io.herald.persistence.replicated.raft.PeerCalls;
 import io.herald.persistence.replicated.replica.LocalReplica;
+import io.herald.persistence.replicated.replica.StoredIdentity;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.time.Duration;
 import java.util.HashMap;
@@ -30,7 +31,8 @@ final class PeerTask {
 
   private static final Duration LOG_INTERVAL = Duration.ofSeconds(5);
 
-  private final GroupMembership members;
+  private final StoredIdentity identity;
+  private final KnownNodes nodes;
   private final StatusReporter reporter;
   private final Controller controller;
   private final ReplicaMonitor monitor;
@@ -47,7 +49,11 @@ final class PeerTask {
   private volatile boolean lacksArchive;
 
   PeerTask(
-      GroupMembership members,
+      ReplicaSettings settings,
+      StoredIdentity identity,
+      List<LocalReplica> groups,
+      PeerStatuses statuses,
+      KnownNodes nodes,
       StatusReporter reporter,
       Controller controller,
       ReplicaMonitor monitor,
@@ -55,7 +61,8 @@ final class PeerTask {
       Contacts contacts,
       StartupProgress startup,
       PeerCalls peers) {
-    this.members = members;
+    this.identity = identity;
+    this.nodes = nodes;
     this.reporter = reporter;
     this.controller = controller;
     this.monitor = monitor;
@@ -63,9 +70,9 @@ final class PeerTask {
     this.contacts = contacts;
     this.startup = startup;
     this.peers = peers;
-    this.settings = members.settings();
-    this.groups = members.groups();
-    this.statuses = members.statuses();
+    this.settings = settings;
+    this.groups = groups;
+    this.statuses = statuses;
   }
 
   void start() {
@@ -95,11 +102,11 @@ final class PeerTask {
     long since = measuredNanos;
     measuredNanos = NodeClock.monotonicNanos();
     monitor.measure(statuses.receivedSince(since), startup.isComplete(), own.health().condition());
-    members.observe();
-    Set<Endpoint> neighbors = members.neighbors();
+    observe();
+    Set<Endpoint> neighbors = nodes.neighbors();
     boolean isController = controller.isActive();
     statuses.poll(
-        Stream.concat(members.otherNodes().stream(), neighbors.stream()).toList(),
+        Stream.concat(nodes.others().stream(), neighbors.stream()).toList(),
         node -> isController || neighbors.contains(node));
     if (!monitor.statuses().stream().allMatch(ReplicaSummary::inSync)
         || !contacts.nodes().containsAll(neighbors)) {
@@ -129,6 +136,25 @@ final class PeerTask {
   private void logObstacle() {
     if (startup.isJoining()) {
       LOG.info("{}{}", startup.obstacle(peers), Endpoint.unresolvedAmong(settings.seeds()));
+    }
+  }
+
+  /** Tells each local replica what the other nodes report about its group. Does not block. */
+  private void observe() {
+    if (!groups.isEmpty()) {
+      var survey = new Survey(identity.map(), statuses.trusted());
+      groups.stream()
+          .limit(survey.map().groups().size())
+          .forEach(
+              group -> {
+                group.observe(survey.replicas(group.number()));
+                group
+                    .group()
+                    .observe(
+                        group.hasSuspectTail()
+                            ? survey.mostRecentLog(group.number(), group.otherVoters())
+                            : Optional.empty());
+              });
     }
   }
 }

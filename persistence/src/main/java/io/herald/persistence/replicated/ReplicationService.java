@@ -49,7 +49,6 @@ import io.herald.persistence.replicated.status.RaftGroups;
 import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -170,9 +169,13 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
 
   /** The parts that need the open store and this disk's identity. Serves the other nodes' calls. */
   private final class Components implements PeerCalls.Service {
+    final EmbeddedStore store;
     final StoredIdentity identity;
     final PeerStatuses statuses;
+    final ReplicaRestarter restarter = new ReplicaRestarter(raft.files());
     final GroupMembership members;
+    final KnownNodes nodes;
+    final LogListing listing;
     final LocalReplicas replicas;
     final StatusReporter reporter;
     final Controller controller;
@@ -188,30 +191,136 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     final TaskThreads watching = TaskThreads.single("herald-replica-watch");
 
     Components(EmbeddedStore store, StoredIdentity identity) throws IOException {
+      this.store = store;
       this.identity = identity;
       statuses = new PeerStatuses(exchange, identity, this::onStatus);
-      var restarter = new ReplicaRestarter(raft.files());
+      nodes = new KnownNodes(settings, identity, groups);
+      listing = new LogListing(identity, groups, leadership, statuses, nodes);
       members =
           new GroupMembership(
               settings, store, raft.files(), identity, groups, leadership, statuses, restarter);
-      List<Path> entries = FileStatus.list(settings.directory());
-      replicas = new LocalReplicas(members, raft, calls, startup, backups, entries);
-      reporter = new StatusReporter(members, disk, health, contacts, archives, startup, exchange);
-      controller = new Controller(members, reporter::survey);
-      requests =
-          new OperatorRequests(
-              members, controller, contacts, exchange, reporter::survey, reporter::askSeeds);
+      replicas = newLocalReplicas();
+      reporter = newStatusReporter();
+      controller =
+          new Controller(settings, identity, groups, leadership, statuses, nodes, reporter::survey);
+      requests = newOperatorRequests();
       comparison = new ReplicaComparison(settings.self(), groups, comparing);
-      backup =
-          new ClusterBackup(
-              members, replicas, exchange, backups, ReplicationService.this::requireAdmitted);
-      peerTask =
-          new PeerTask(
-              members, reporter, controller, monitor, links, contacts, startup, raft.peers());
-      healthTask =
-          new HealthTask(members, replicas, health, standings, contacts, startup, disk, peerTask);
-      joinTask = new JoinTask(members, replicas, reporter, startup, healthTask, calls);
-      syncTask = new SyncTask(members, replicas, reporter, disk, backups);
+      backup = newClusterBackup();
+      peerTask = newPeerTask();
+      healthTask = newHealthTask();
+      joinTask = newJoinTask();
+      syncTask =
+          new SyncTask(settings, store, groups, statuses, nodes, replicas, reporter, disk, backups);
+    }
+
+    private LocalReplicas newLocalReplicas() throws IOException {
+      return new LocalReplicas(
+          settings,
+          store,
+          identity,
+          groups,
+          leadership,
+          statuses,
+          nodes,
+          raft,
+          calls,
+          startup,
+          backups,
+          FileStatus.list(settings.directory()));
+    }
+
+    private StatusReporter newStatusReporter() {
+      return new StatusReporter(
+          settings,
+          store,
+          identity,
+          groups,
+          leadership,
+          statuses,
+          disk,
+          health,
+          contacts,
+          archives,
+          startup,
+          exchange);
+    }
+
+    private OperatorRequests newOperatorRequests() {
+      return new OperatorRequests(
+          settings,
+          store,
+          identity,
+          groups,
+          leadership,
+          statuses,
+          nodes,
+          controller,
+          contacts,
+          exchange,
+          reporter::survey,
+          reporter::askSeeds);
+    }
+
+    private ClusterBackup newClusterBackup() {
+      return new ClusterBackup(
+          identity,
+          groups,
+          leadership,
+          nodes,
+          replicas,
+          exchange,
+          backups,
+          ReplicationService.this::requireAdmitted);
+    }
+
+    private PeerTask newPeerTask() {
+      return new PeerTask(
+          settings,
+          identity,
+          groups,
+          statuses,
+          nodes,
+          reporter,
+          controller,
+          monitor,
+          links,
+          contacts,
+          startup,
+          raft.peers());
+    }
+
+    private HealthTask newHealthTask() {
+      return new HealthTask(
+          store,
+          groups,
+          leadership,
+          statuses,
+          restarter,
+          nodes,
+          replicas,
+          health,
+          standings,
+          contacts,
+          startup,
+          disk,
+          peerTask);
+    }
+
+    private JoinTask newJoinTask() {
+      return new JoinTask(
+          settings,
+          store,
+          identity,
+          groups,
+          leadership,
+          statuses,
+          nodes,
+          members,
+          replicas,
+          reporter,
+          startup,
+          healthTask,
+          calls);
     }
 
     private void onStatus(Optional<NodeStatus> status) {
@@ -482,7 +591,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     if (!startup.isComplete()) {
       return Optional.of(startingReason());
     }
-    if (components.members.nodes().size() == 1) {
+    if (components.nodes.all().size() == 1) {
       return Optional.of(
           "this node is the only one left, and writes need two replicas. Start another node with"
               + " an empty data directory");
@@ -490,7 +599,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     if (groups.stream().noneMatch(this::isAvailable)) {
       Map<Endpoint, Duration> silences = components.statuses.silences();
       List<Endpoint> silent =
-          components.members.nodes().stream().filter(silences::containsKey).toList();
+          components.nodes.all().stream().filter(silences::containsKey).toList();
       return Optional.of(
           "this node has no Raft leader: a majority of the replica nodes must be"
               + " running with their data and be reachable"
@@ -521,7 +630,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   @Override
   public List<String> allIds(IoCallable<List<String>> here) throws IOException {
     return RemoteReplica.withRetries(
-        () -> components.members.allIds(here),
+        () -> components.listing.allIds(here),
         LISTING_RETRY_NANOS,
         failure -> startup.isAdmitted() && !components.replicas.isClosing());
   }

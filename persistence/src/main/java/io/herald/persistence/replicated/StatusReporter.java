@@ -4,6 +4,7 @@ import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -43,7 +44,12 @@ final class StatusReporter {
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
 
   StatusReporter(
-      GroupMembership members,
+      ReplicaSettings settings,
+      EmbeddedStore store,
+      StoredIdentity identity,
+      List<LocalReplica> groups,
+      RaftLeadership leadership,
+      PeerStatuses statuses,
       DiskMonitor disk,
       HealthMonitor health,
       Contacts contacts,
@@ -56,12 +62,12 @@ final class StatusReporter {
     this.archives = archives;
     this.startup = startup;
     this.exchange = exchange;
-    this.settings = members.settings();
-    this.identity = members.identity();
-    this.groups = members.groups();
-    this.leadership = members.leadership();
-    this.statuses = members.statuses();
-    this.space = DiskSpace.of(members.store());
+    this.settings = settings;
+    this.identity = identity;
+    this.groups = groups;
+    this.leadership = leadership;
+    this.statuses = statuses;
+    this.space = DiskSpace.of(store);
   }
 
   /** Measures the free space for {@link #ownStatus()}, which must not block on the disk. */

@@ -2,6 +2,7 @@ package io.herald.persistence.replicated;
 
 import io.herald.cluster.runtime.TaskThreads;
 import io.herald.persistence.journal.DiskSpace;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.disk.DiskMonitor;
 import io.herald.persistence.replicated.replica.LocalReplica;
 import io.herald.persistence.replicated.replica.RemoteBackupPart;
@@ -17,7 +18,7 @@ final class SyncTask {
   private static final Duration SYNC_INTERVAL = Duration.ofSeconds(5);
   private static final Duration REPAIR_INTERVAL = Duration.ofMillis(500);
 
-  private final GroupMembership members;
+  private final KnownNodes nodes;
   private final LocalReplicas replicas;
   private final StatusReporter reporter;
   private final DiskMonitor disk;
@@ -29,20 +30,24 @@ final class SyncTask {
   private final TaskThreads thread = TaskThreads.single("herald-replica-sync");
 
   SyncTask(
-      GroupMembership members,
+      ReplicaSettings settings,
+      EmbeddedStore store,
+      List<LocalReplica> groups,
+      PeerStatuses statuses,
+      KnownNodes nodes,
       LocalReplicas replicas,
       StatusReporter reporter,
       DiskMonitor disk,
       RemoteBackupPart.Source backups) {
-    this.members = members;
+    this.nodes = nodes;
     this.replicas = replicas;
     this.reporter = reporter;
     this.disk = disk;
     this.backups = backups;
-    this.settings = members.settings();
-    this.groups = members.groups();
-    this.statuses = members.statuses();
-    this.space = DiskSpace.of(members.store());
+    this.settings = settings;
+    this.groups = groups;
+    this.statuses = statuses;
+    this.space = DiskSpace.of(store);
   }
 
   void start() {
@@ -65,7 +70,7 @@ final class SyncTask {
   }
 
   private void compareDisks() {
-    disk.compareWith(settings.self(), space, () -> statuses.fetch(members.neighbors()));
+    disk.compareWith(settings.self(), space, () -> statuses.fetch(nodes.neighbors()));
   }
 
   void checkDisks() {

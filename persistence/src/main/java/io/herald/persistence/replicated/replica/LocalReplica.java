@@ -9,6 +9,7 @@ import io.herald.persistence.backup.LocalBackupPart;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.replicated.membership.Admission;
 import io.herald.persistence.replicated.membership.DiskIdentity;
+import io.herald.persistence.replicated.membership.NodeStatus;
 import io.herald.persistence.replicated.membership.Placement;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
@@ -563,5 +564,10 @@ public final class LocalReplica {
   private void change(List<RaftMember> from, List<RaftMember> to, RaftMember leader)
       throws IOException {
     raft.changeMembers(id(), leader, from, to);
+  }
+
+  /** What these nodes report about their replicas of this group. */
+  public List<ReplicaStatus> replicasIn(Map<Endpoint, NodeStatus> answers) {
+    return NodeStatus.replicas(answers, group().definition().id());
   }
 }
