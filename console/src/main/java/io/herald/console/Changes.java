@@ -127,6 +127,11 @@ record Changes(
           query.find("node").map(node -> List.of(nodes.named(node))).orElseGet(nodes::heralds);
       return all(of, user, method, "/" + path + "?" + without(raw, "node"), body);
     }
+    if (path.equals("topic/empty") && !query.isTrue("channels")) {
+      // A node of release 1.0 would empty the channels too. It rejects this parameter instead.
+      List<Node> of = nodes.of(query.require("topic", "MISSING_ARG_TOPIC"));
+      return all(of, user, method, target + "&dry_run=false", body);
+    }
     return changeTopic(user, method, path, query, body);
   }
 
@@ -155,10 +160,6 @@ record Changes(
     if (BY_ID.contains(path) && query.find("node").isPresent()) {
       Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
       return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
-    }
-    if (path.equals("topic/empty") && !query.isTrue("channels")) {
-      // A node of release 1.0 would empty the channels too. It rejects this parameter instead.
-      return all(topicNodes, user, method, target + "&dry_run=false", body);
     }
     // Of the messages that have the ID on different nodes, the timestamp selects one.
     boolean isRequeueById = path.equals("channel/requeue") && query.find("id").isPresent();
