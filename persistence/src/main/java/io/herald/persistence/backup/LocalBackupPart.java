@@ -119,6 +119,8 @@ public final class LocalBackupPart implements BackupPart {
   }
 
   private void listSealed() throws IOException {
+    // After a power failure, a replica may have a seal before it has replayed the segment's end.
+    replica.catchUp();
     if (!isListening) {
       isListening = true;
       store.backups().listen(listener);
