@@ -1,5 +1,6 @@
 # Run in the unpacked archive that bundles Java (linux-x64 or linux-arm64): docker build -t herald .
 #   docker run -p 4150:4150 -p 4151:4151 -p 4161:4161 -p 4171:4171 -v herald:/data herald
+# To see stored messages from the host, use the admin token: docker exec CONTAINER cat /data/admin-token
 # The NSQ utilities are included: docker run herald nsq_tail --topic=orders --lookupd-http-address=node1:4161
 FROM debian:12.11-slim@sha256:b1a741487078b369e78119849663d7f1a5341ef2768798f7b7406c4240f86aef
 # Scripts and health checks that were written for NSQ's image, which is Alpine, use these commands.

@@ -25,6 +25,7 @@ x-node: &node
     HERALD_CLUSTER_SEED: 127.0.0.1:4550,127.0.0.1:4650,127.0.0.1:4750
     HERALD_BROADCAST_ADDRESS: 127.0.0.1
     HERALD_DATA_PATH: /data
+    HERALD_ADMIN_OPEN: "true" # the host is not a container's loopback; see the published ports
 
 x-ready: &ready
   interval: 5s

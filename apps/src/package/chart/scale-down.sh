@@ -2,6 +2,9 @@
 # It asks the cluster for them, because a rollback and "helm template" do not know the current size.
 set -eu
 
+# The Secret is missing if this upgrade creates it. The running nodes then cannot need its token.
+[ -s "${HERALD_TOKEN_FILE:-}" ] || unset HERALD_TOKEN_FILE
+
 exists() {
   getent hosts "$1" >/dev/null
 }

@@ -36,8 +36,9 @@ tls:
   required: true # whether clients without TLS are rejected
 
 tokens:
-  secret: "" # has the file from "herald token" in the key "callers"; empty = no authentication
-  adminKey: admin-token # its key with an admin token, for scaling down
+  secret: "" # has the file from "herald token" in the key "callers"; empty = NSQ's API is open
+  adminSecret: "" # without "secret", has the nodes' admin token; empty = the chart generates one
+  adminKey: admin-token # the key with an admin token in either Secret, for scaling down
   metricsKey: metrics-token # its key with a monitor token, for the ServiceMonitor
   backupKey: backup-token # its key with an admin token, for the backup
 

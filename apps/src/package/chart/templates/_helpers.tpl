@@ -30,6 +30,11 @@ data{{ if gt (int .Values.replicas) 1 }}-node{{ end }}
 {{ include "herald.name" . }}-nodes.{{ include "herald.namespace" . }}.svc
 {{- end }}
 
+{{/* The Secret with the tokens of the hook and the backup. */}}
+{{- define "herald.tokenSecret" -}}
+{{ .Values.tokens.secret | default .Values.tokens.adminSecret | default (print (include "herald.name" .) "-admin-token") }}
+{{- end }}
+
 {{/* Selects the pods of the nodes. */}}
 {{- define "herald.selector" -}}
 herald.io/cluster: {{ include "herald.name" . | quote }}
@@ -174,6 +179,8 @@ tls-root-ca-file: /etc/herald/tls/{{ . }}
 {{- if .Values.tokens.secret }}
 auth: token
 auth-file: /etc/herald/tokens/callers
+{{- else }}
+admin-token-file: /etc/herald/tokens/admin-token
 {{- end }}
 {{- with .Values.archive.url }}
 archive: {{ quote . }}

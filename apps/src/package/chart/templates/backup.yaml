@@ -77,9 +77,7 @@ spec:
         {{- if $hasCa }}
         - --tls-root-ca-file=/etc/herald/tls/ca.crt
         {{- end }}
-        {{- if .Values.tokens.secret }}
         - --token-file=/etc/herald/tokens/backup
-        {{- end }}
       {{- with .Values.backup.secret }}
       envFrom:
         - secretRef: {name: {{ quote . }}}
@@ -91,9 +89,7 @@ spec:
         {{- if $hasCa }}
         - {name: tls, mountPath: /etc/herald/tls, readOnly: true}
         {{- end }}
-        {{- if .Values.tokens.secret }}
         - {name: tokens, mountPath: /etc/herald/tokens, readOnly: true}
-        {{- end }}
   volumes:
     - {name: tmp, emptyDir: {}}
     {{- if $hasCa }}
@@ -102,10 +98,8 @@ spec:
         secretName: {{ quote .Values.tls.secret }}
         items: [{key: {{ quote .Values.tls.caKey }}, path: ca.crt}]
     {{- end }}
-    {{- if .Values.tokens.secret }}
     - name: tokens
       secret:
-        secretName: {{ quote .Values.tokens.secret }}
-        items: [{key: {{ quote .Values.tokens.backupKey }}, path: backup}]
-    {{- end }}
+        secretName: {{ include "herald.tokenSecret" . | quote }}
+        items: [{key: {{ empty .Values.tokens.secret | ternary .Values.tokens.adminKey .Values.tokens.backupKey | quote }}, path: backup}]
 {{- end }}

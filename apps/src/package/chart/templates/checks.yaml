@@ -17,6 +17,9 @@
 {{- if and (or .Values.archive.endpoint .Values.archive.secret) (not .Values.archive.url) }}
   {{- fail "archive.endpoint and archive.secret need archive.url" }}
 {{- end }}
+{{- if and .Values.tokens.secret .Values.tokens.adminSecret }}
+  {{- fail "tokens.adminSecret cannot be combined with tokens.secret, which has the admin token" }}
+{{- end }}
 {{- if and (not .Values.backup.url) (values .Values.backup | compact) }}
   {{- fail "the other values of backup need backup.url" }}
 {{- end }}

@@ -140,9 +140,7 @@ spec:
         {{- if .Values.tls.secret }}
         - {name: tls, mountPath: /etc/herald/tls, readOnly: true}
         {{- end }}
-        {{- if .Values.tokens.secret }}
         - {name: tokens, mountPath: /etc/herald/tokens, readOnly: true}
-        {{- end }}
         {{- if $readsZone }}
         - {name: zone, mountPath: /etc/herald/zone, readOnly: true}
         {{- end }}
@@ -152,10 +150,14 @@ spec:
     - name: tls
       secret: {secretName: {{ quote . }}}
     {{- end }}
-    {{- with .Values.tokens.secret }}
     - name: tokens
-      secret: {secretName: {{ quote . }}, items: [{key: callers, path: callers}]}
-    {{- end }}
+      secret:
+        secretName: {{ include "herald.tokenSecret" . | quote }}
+        {{- if .Values.tokens.secret }}
+        items: [{key: callers, path: callers}]
+        {{- else }}
+        items: [{key: {{ quote .Values.tokens.adminKey }}, path: admin-token}]
+        {{- end }}
     {{- if $readsZone }}
     - {name: zone, emptyDir: {}}
     {{- end }}

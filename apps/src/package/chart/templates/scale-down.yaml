@@ -48,18 +48,13 @@ spec:
         {{- if $hasCa }}
         - {name: HERALD_CLIENT_CA_FILE, value: /etc/herald/tls/ca.crt}
         {{- end }}
-        {{- with .Values.tokens.secret }}
-        - name: HERALD_TOKEN_FILE
-          value: /etc/herald/tokens/admin
-        {{- end }}
+        - {name: HERALD_TOKEN_FILE, value: /etc/herald/tokens/admin}
       volumeMounts:
         - {name: tmp, mountPath: /tmp}
         {{- if $hasCa }}
         - {name: tls, mountPath: /etc/herald/tls, readOnly: true}
         {{- end }}
-        {{- if .Values.tokens.secret }}
         - {name: tokens, mountPath: /etc/herald/tokens, readOnly: true}
-        {{- end }}
   # The Secrets are optional, because they may not exist before the first installation.
   volumes:
     - {name: tmp, emptyDir: {}}
@@ -70,11 +65,9 @@ spec:
         items: [{key: {{ quote .Values.tls.caKey }}, path: ca.crt}]
         optional: true
     {{- end }}
-    {{- if .Values.tokens.secret }}
     - name: tokens
       secret:
-        secretName: {{ quote .Values.tokens.secret }}
+        secretName: {{ include "herald.tokenSecret" . | quote }}
         items: [{key: {{ quote .Values.tokens.adminKey }}, path: admin}]
         optional: true
-    {{- end }}
 {{- end }}

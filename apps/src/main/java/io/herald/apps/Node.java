@@ -13,6 +13,7 @@ import io.herald.apps.nsqd.StartupImport;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.DefaultAccess;
 import io.herald.broker.connection.CallerFileReloader;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.imports.ImportService;
@@ -237,11 +238,20 @@ final class Node {
     agreement = isShared() ? Optional.of(newAgreement(loaded)) : Optional.empty();
     SharedState shared = agreement.isPresent() ? agreement.get() : SharedState.NONE;
     cluster = ClusterView.join(system, settings, lookup, shared, ClusterTls.gossipSystems(system));
+    shareAdminTokens();
     ClusterTls.reconnectUnless(system, cluster::reachable);
     if (isShared()) { // a node whose settings differ must neither join Raft nor lead a shard
       awaitOthers("contacting the other nodes", cluster.checkSettings(), START_DEADLINE);
       store.replication().ifPresent(ReplicationService::allowJoining);
     }
+  }
+
+  /** Begins before the ports open, so that the others accept the first forwarded request. */
+  private void shareAdminTokens() {
+    DefaultAccess access = authenticator.defaults();
+    cluster.announce(() -> ClusterView.NodeProfile.starting(Optional.of(access.tokenHash())));
+    access.trust(
+        new DefaultAccess.Members(cluster::adminTokenHashes, cluster::hostsWithoutAdminToken));
   }
 
   private void startBroker() throws Exception {
@@ -270,6 +280,7 @@ final class Node {
 
   private void openPorts(LoadedSettings loaded, PortCheck reserved) throws Exception {
     reserved.close();
+    authenticator.defaults().reload(); // now that the members are known
     tcp = listenTcp();
     http.bind(broker, lookup, lookupds, loaded, this::info, this::self, status);
     lookupTcp = listenLookupTcp();
@@ -694,7 +705,8 @@ final class Node {
         Math.round(broker.load()),
         store.replicas(),
         authenticator.checksum(),
-        authenticator.hasUnusableFile());
+        authenticator.hasUnusableFile(),
+        Optional.of(authenticator.defaults().tokenHash()));
   }
 
   private String broadcast(int port) {

@@ -119,7 +119,7 @@ final class StandaloneServer {
         runtime -> ConsoleSite.alone(runtime, settings, LogLevels.site(runtime, open()), tls));
   }
 
-  /** A gate that admits all callers, because nsqlookupd and nsqadmin have no authentication. */
+  /** A gate without credentials, because nsqlookupd and nsqadmin have no authentication. */
   private HttpGate open() {
     return HttpGate.open(system, settings);
   }

@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import io.herald.config.AuthSettings;
 import io.herald.config.CassandraSettings;
 import io.herald.config.Durability;
 import io.herald.config.Endpoint;
@@ -7,6 +8,7 @@ import io.herald.config.HeraldVersion;
 import io.herald.config.Settings;
 import io.herald.config.StoreSettings;
 import io.herald.http.server.HttpPort;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -39,6 +41,7 @@ final class StartScreen {
     Listeners listeners = new Listeners(settings, node);
     listeners.all().forEach(each -> lines.add(line(each.name(), each.description())));
     closedConsole(settings).ifPresent(console -> lines.add(line("console", console)));
+    admin(settings).ifPresent(access -> lines.add(line("admin", access)));
     listeners.warnings().forEach(warning -> lines.add(line("warning", warning)));
     warnings.forEach(warning -> lines.add(line("warning", warning)));
     node.warnings().forEach(warning -> lines.add(line("warning", warning)));
@@ -49,6 +52,18 @@ final class StartScreen {
 
   static String line(String label, Object value) {
     return String.format(Locale.ROOT, "  %-12s %s", label, value);
+  }
+
+  /** Who may read stored messages and administer, unless {@code --auth} decides that. */
+  private static Optional<String> admin(Settings settings) {
+    if (settings.auth().auth() != AuthSettings.Auth.NONE) {
+      return Optional.empty();
+    }
+    Path file = settings.auth().namedAdminTokenFile().orElse(settings.node().adminTokenFile());
+    return Optional.of(
+        settings.auth().adminOpen()
+            ? "anyone who can reach a port (--admin-open)"
+            : "from 127.0.0.1, or with the token in " + file.toAbsolutePath().normalize());
   }
 
   /** Explains why the settings make the console inaccessible. */

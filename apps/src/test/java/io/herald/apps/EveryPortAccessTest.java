@@ -61,7 +61,8 @@ class EveryPortAccessTest {
   private static final String NO_TOKEN = "no token";
   private static final String INVALID = "invalid";
   private static final String FOREIGN = "foreign"; // an admin of another topic
-  private static final List<String> ROLES = Stream.of(Role.values()).map(Role::toString).toList();
+  private static final List<String> ROLES =
+      Stream.of(Role.values()).filter(role -> role != Role.MANAGE).map(Role::toString).toList();
   private static final List<String> CALLERS =
       Stream.concat(Stream.of(NO_TOKEN, INVALID, FOREIGN), ROLES.stream()).toList();
 

@@ -54,6 +54,11 @@ public record NodeSettings(
     return dataPath.resolve("clock");
   }
 
+  /** Where the admin token is by default. */
+  public Path adminTokenFile() {
+    return dataPath.resolve("admin-token");
+  }
+
   private static String defaultName() {
     return defaultName("");
   }

@@ -204,6 +204,14 @@ final class SettingRules {
     if (auth != AuthSettings.Auth.NONE && !hasFile) {
       throw reject(AuthSettings.AUTH, "also needs --auth-file");
     }
+    if (auth != AuthSettings.Auth.NONE && settings.auth().adminOpen()) {
+      throw reject(AuthSettings.ADMIN_OPEN, "cannot be combined with --auth");
+    }
+    if (auth != AuthSettings.Auth.NONE && !settings.auth().adminTokenFile().isEmpty()) {
+      throw reject(
+          AuthSettings.ADMIN_TOKEN_FILE,
+          "cannot be combined with --auth; list a caller with the admin role in --auth-file");
+    }
     if (auth == AuthSettings.Auth.CERTIFICATE && !settings.tls().verifiesClients()) {
       throw reject(
           AuthSettings.AUTH,

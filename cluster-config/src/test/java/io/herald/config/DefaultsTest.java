@@ -123,6 +123,8 @@ class DefaultsTest {
             new AuthSettings(
                 AuthSettings.Auth.NONE,
                 "",
+                "",
+                false,
                 List.of(),
                 AuthSettings.RequestMethod.GET,
                 Duration.ofSeconds(2),

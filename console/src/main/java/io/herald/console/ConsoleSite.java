@@ -173,12 +173,12 @@ public final class ConsoleSite implements HttpSite {
     this.place = place;
     this.sessions = new Sessions(settings.console(), System::nanoTime);
     boolean isAlone = settings.auth().auth() == AuthSettings.Auth.CERTIFICATE;
-    Nodes nodes = new Nodes(runtime, place, isAlone, client);
+    Nodes nodes = new Nodes(runtime, gate, place, isAlone, client);
     CounterPoller poller = new CounterPoller(nodes, broker);
     this.root = settings.console().root();
     this.assets = new Assets(root);
     this.users = new AdminUsers(settings.console(), runtime);
-    this.views = new Views(nodes, poller, place.cluster(), users);
+    this.views = new Views(gate, nodes, poller, place.cluster(), users);
     this.changes = new Changes(nodes, poller, place.lookups(), place.cluster());
     this.allNodes = new AllNodes(nodes, changes);
     this.notifications = new Notifications(runtime, settings, users, client);
@@ -469,12 +469,12 @@ public final class ConsoleSite implements HttpSite {
     return graphite.render(user.rawQuery(), user.cancellation());
   }
 
-  /** Starts a session for a valid token; 404 if callers need no token. */
+  /** Starts a session for a valid token; 404 if this server accepts none. */
   private HttpResponse login(HttpRequest request, String token) {
-    if (!gate.wantsTokens()) {
+    if (!gate.wantsTokens() && gate.adminTokenFile().isEmpty()) {
       throw new HttpError(404, "NOT_FOUND");
     }
-    if (gate.callerOf(ConsoleUser.withToken(request, token)).isEmpty()) {
+    if (!gate.hasValidToken(ConsoleUser.withToken(request, token))) {
       HttpGate.rejected("", request, runtime, 401);
       throw new HttpError(401, "INVALID_TOKEN");
     }

@@ -139,7 +139,7 @@ record ConsoleUser(HttpRequest request, Caller caller) {
     }
     ask = ask.addAttribute(HttpConnection.CANCELLATION, cancellation(method, target));
     ask = copy(Exchange.BODY_MEMORY, copy(ResponseMemory.OF_REQUEST, ask));
-    ask = copy(HttpGate.GRANTED, ask);
+    ask = copy(HttpGate.GRANTED, ask).addAttribute(HttpGate.ON_BEHALF, caller);
     return copy(AttributeKeys.sslSession, copy(AttributeKeys.remoteAddress, ask));
   }
 

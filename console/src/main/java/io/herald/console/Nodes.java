@@ -23,6 +23,7 @@ import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
+import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.http.server.QueryTime;
@@ -89,6 +90,7 @@ final class Nodes {
   private static final int REMEMBERED_MAX = 2_000;
 
   private final HttpRuntime runtime;
+  private final HttpGate gate;
   private final Place place;
   private final boolean isAlone;
   private final Supplier<HttpClient> client;
@@ -248,7 +250,13 @@ final class Nodes {
    * @param isAlone whether only this node can be queried, because users authenticate with client
    *     certificates, which the console cannot forward
    */
-  Nodes(HttpRuntime runtime, Place place, boolean isAlone, Supplier<HttpClient> client) {
+  Nodes(
+      HttpRuntime runtime,
+      HttpGate gate,
+      Place place,
+      boolean isAlone,
+      Supplier<HttpClient> client) {
+    this.gate = gate;
     this.runtime = runtime;
     this.place = place;
     this.isAlone = isAlone;
@@ -637,8 +645,8 @@ final class Nodes {
         isUnresponsive(node)
             ? SHORT_TIMEOUT
             : timeout; // do not make the others wait a minute for it
-    String credentials = credentials(node, user);
-    return httpsPort(node, user, credentials, limit)
+    Map<String, String> credentials = headers(node, user);
+    return httpsPort(node, user, limit)
         .thenCompose(
             httpsPort ->
                 send(node, user, httpsPort, target, credentials, method, body, limit)
@@ -658,7 +666,21 @@ final class Nodes {
    * register as an nsqd, and nsqds need no tokens.
    */
   String credentials(Node node, ConsoleUser user) {
-    return place.self().isPresent() && node.isHerald() ? user.forwardedCredentials() : "";
+    return isMember(node) ? user.forwardedCredentials() : "";
+  }
+
+  private boolean isMember(Node node) {
+    return place.self().isPresent() && node.isHerald();
+  }
+
+  /** The headers from which a node learns the user's rights. */
+  private Map<String, String> headers(Node node, ConsoleUser user) {
+    Map<String, String> headers =
+        new TreeMap<>(gate.headersToForward(user.caller(), isMember(node)));
+    if (!credentials(node, user).isEmpty()) {
+      headers.put("Authorization", credentials(node, user));
+    }
+    return headers;
   }
 
   /**
@@ -666,14 +688,13 @@ final class Nodes {
    * that credentials never cross the network in the clear by mistake. A node is also probed before
    * a slow request, so that a user does not wait a minute for a node that is down.
    */
-  private CompletionStage<Integer> httpsPort(
-      Node node, ConsoleUser user, String credentials, Duration limit) {
+  private CompletionStage<Integer> httpsPort(Node node, ConsoleUser user, Duration limit) {
     Integer known = httpsPorts.get(node.name());
     int port = known == null ? 0 : known;
-    if (limit.equals(SHORT_TIMEOUT) && (known != null || credentials.isEmpty())) {
+    if (limit.equals(SHORT_TIMEOUT) && (known != null || !isMember(node))) {
       return CompletableFuture.completedFuture(port);
     }
-    return send(node, user, port, "/ping", "", "GET", new byte[0], SHORT_TIMEOUT)
+    return send(node, user, port, "/ping", Map.of(), "GET", new byte[0], SHORT_TIMEOUT)
         .thenApply(
             reply -> {
               int wanted = port == 0 ? httpsPort(reply) : port;
@@ -691,7 +712,7 @@ final class Nodes {
       ConsoleUser user,
       int httpsPort,
       String target,
-      String credentials,
+      Map<String, String> credentials,
       String method,
       byte[] body,
       Duration timeout) {
@@ -700,9 +721,7 @@ final class Nodes {
             .timeout(timeout)
             .header("Accept", "application/vnd.nsq; version=1.0")
             .method(method, java.net.http.HttpRequest.BodyPublishers.ofByteArray(body));
-    if (!credentials.isEmpty()) {
-      request.header("Authorization", credentials);
-    }
+    credentials.forEach(request::header);
     return receive(node, request.build(), user.cancellation(method, target))
         .handleAsync(
             (answer, failure) -> {

@@ -28,9 +28,11 @@ import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
+import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.TopicSum;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -75,6 +77,7 @@ final class Views {
               Comparator.comparingLong(TopicSum::diskBytes)
                   .thenComparingLong(TopicSum::storedBytes));
 
+  private final HttpGate gate;
   private final Nodes nodes;
   private final MessageViews messageViews;
   private final Graphs graphs;
@@ -89,7 +92,13 @@ final class Views {
     CompletionStage<?> answer(ConsoleUser user, QueryParameters query);
   }
 
-  Views(Nodes nodes, CounterPoller poller, Supplier<ClusterResponse> cluster, AdminUsers users) {
+  Views(
+      HttpGate gate,
+      Nodes nodes,
+      CounterPoller poller,
+      Supplier<ClusterResponse> cluster,
+      AdminUsers users) {
+    this.gate = gate;
     this.users = users;
     this.nodes = nodes;
     this.messageViews = new MessageViews(nodes);
@@ -138,9 +147,11 @@ final class Views {
   }
 
   /** Rejects other users here, or each node would write the rejection to its audit log. */
-  private static View reading(View view) {
+  private View reading(View view) {
     return (user, query) -> {
-      user.require(Role.READ);
+      if (!user.mayRead()) {
+        throw gate.denial(user.caller(), Role.READ);
+      }
       return view.answer(user, query);
     };
   }
@@ -148,6 +159,8 @@ final class Views {
   /**
    * The current user.
    *
+   * @param isGuest whether the user is admitted without a login, but only to what nsqadmin offers
+   * @param tokenFile the file with the token for which a guest can log in; empty if there is none
    * @param isOneOfSeveral whether the console shows only its own node, although there are others
    * @param hasIndependentNodes whether there are several nodes that each have their own topics
    * @param tcpPort the port of {@code node} for NSQ clients; 0 if unknown
@@ -157,6 +170,8 @@ final class Views {
   private record Me(
       String name,
       boolean isKnown,
+      boolean isGuest,
+      String tokenFile,
       boolean mayRead,
       boolean mayChange,
       boolean isLimited,
@@ -172,9 +187,11 @@ final class Views {
     return completedFuture(
         new Me(
             user.caller().name(),
-            !user.credentials().isEmpty(),
+            !user.credentials().isEmpty() && gate.hasValidToken(user.request()),
+            user.caller().isGuest(),
+            gate.adminTokenFile().map(Path::toString).orElse(""),
             user.mayRead(),
-            user.caller().may(Role.ADMIN) && users.include(user.request()),
+            user.caller().may(Role.MANAGE) && users.include(user.request()),
             user.caller().isLimited(),
             nodes.self().name(),
             !nodes.hidden().isEmpty(),

@@ -1,6 +1,7 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_TOPIC;
+import static io.herald.http.route.Access.MANAGE_TOPIC;
 import static io.herald.http.route.Access.MONITOR_TOPIC;
 import static java.util.function.Predicate.not;
 
@@ -59,7 +60,7 @@ record ChannelRoutes(Broker broker) {
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
     Function<Exchange, ChannelRoutes> of = it -> new ChannelRoutes(brokers.apply(it));
     routes
-        .add("POST", "/channel/create", ADMIN_TOPIC, it -> of.apply(it).create(it))
+        .add("POST", "/channel/create", MANAGE_TOPIC, it -> of.apply(it).create(it))
         .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
         .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
         .addOwn("GET", "/topic/undo", MONITOR_TOPIC, it -> of.apply(it).undo(it))

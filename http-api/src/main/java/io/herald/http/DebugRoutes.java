@@ -1,6 +1,6 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_NODE;
+import static io.herald.http.route.Access.MANAGE_NODE;
 
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.request.Cancellation.Signal;
@@ -54,17 +54,17 @@ final class DebugRoutes {
   /** Adds the endpoints; nsqd and nsqlookupd use different index paths. */
   static void addTo(RouteTable routes, String indexPath, HttpRuntime runtime) {
     routes
-        .addNow("GET", indexPath, ADMIN_NODE, exchange -> Responses.html(INDEX))
+        .addNow("GET", indexPath, MANAGE_NODE, exchange -> Responses.html(INDEX))
         .add(
             "GET",
             "/debug/pprof/profile",
-            ADMIN_NODE,
+            MANAGE_NODE,
             new FlightRecording(runtime, new AtomicBoolean())::start)
-        .addNow("GET", "/debug/pprof/heap", ADMIN_NODE, DebugRoutes::heap)
+        .addNow("GET", "/debug/pprof/heap", MANAGE_NODE, DebugRoutes::heap)
         .addNow(
             "GET",
             "/debug/pprof/goroutine",
-            ADMIN_NODE,
+            MANAGE_NODE,
             exchange -> Responses.plain(200, jcmd("threadPrint")));
   }
 

@@ -75,7 +75,7 @@ public final class LogLevels {
         .addReading(
             "PUT",
             "/config/log_level",
-            Access.ADMIN_NODE,
+            Access.MANAGE_NODE,
             exchange ->
                 ConfigRoutes.value(exchange, longestWord).thenApply(word -> set(exchange, word)));
   }

@@ -1,10 +1,11 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_NODE;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.FIND_CHANNELS;
 import static io.herald.http.route.Access.FIND_TOPIC;
 import static io.herald.http.route.Access.KNOWN;
+import static io.herald.http.route.Access.MANAGE_NODE;
+import static io.herald.http.route.Access.MANAGE_TOPIC;
 import static io.herald.http.route.Access.MONITOR_ANY;
 import static io.herald.http.route.Access.MONITOR_NODE;
 
@@ -61,12 +62,12 @@ public final class LookupRoutes extends RouteTable {
     addNow("GET", "/nodes", KNOWN, this::nodes);
     addNow("GET", "/listlookup", KNOWN, LookupRoutes::lookupds);
     addNow("GET", "/debug", MONITOR_NODE, any -> debug());
-    add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic);
-    add("POST", "/topic/delete", ADMIN_TOPIC, this::deleteTopic);
-    add("POST", "/topic/tombstone", ADMIN_TOPIC, this::tombstone);
-    add("POST", "/channel/create", ADMIN_TOPIC, this::createChannel);
-    add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel);
-    addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan);
+    add("POST", "/topic/create", MANAGE_TOPIC, this::createTopic);
+    add("POST", "/topic/delete", MANAGE_TOPIC, this::deleteTopic);
+    add("POST", "/topic/tombstone", MANAGE_TOPIC, this::tombstone);
+    add("POST", "/channel/create", MANAGE_TOPIC, this::createChannel);
+    add("POST", "/channel/delete", MANAGE_TOPIC, this::deleteChannel);
+    addNow("POST", "/loglevel/set", MANAGE_NODE, LogLevels::setYouzan);
     ClusterRoutes.addProbesTo(this, node, runtime, NodeActors.of(runtime.system())::lastProblem);
     ClusterRoutes.addTo(this, node);
     DebugRoutes.addTo(this, "/debug/pprof", runtime);

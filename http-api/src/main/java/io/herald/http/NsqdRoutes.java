@@ -2,6 +2,8 @@ package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_NODE;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
+import static io.herald.http.route.Access.MANAGE_NODE;
+import static io.herald.http.route.Access.MANAGE_TOPIC;
 import static io.herald.http.route.Access.MONITOR_ANY;
 import static io.herald.http.route.Access.MONITOR_NODE;
 import static io.herald.http.route.Access.MONITOR_OWN_TOPICS;
@@ -194,16 +196,16 @@ public final class NsqdRoutes implements HttpSite {
 
   private void addTopicChangesTo(RouteTable routes) {
     routes
-        .add("POST", "/topic/create", ADMIN_TOPIC, this::createTopic)
+        .add("POST", "/topic/create", MANAGE_TOPIC, this::createTopic)
         .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
-        .add("POST", "/topic/delete", ADMIN_TOPIC, onTopic(this::deleteTopic))
-        .add("POST", "/topic/empty", ADMIN_TOPIC, this::emptyTopic)
-        .add("POST", "/topic/pause", ADMIN_TOPIC, pauseTopic(true))
-        .add("POST", "/topic/unpause", ADMIN_TOPIC, pauseTopic(false))
-        .add("POST", "/channel/delete", ADMIN_TOPIC, this::deleteChannel)
-        .add("POST", "/channel/empty", ADMIN_TOPIC, onChannel(EmptyChannel::new))
-        .add("POST", "/channel/pause", ADMIN_TOPIC, pauseChannel(true))
-        .add("POST", "/channel/unpause", ADMIN_TOPIC, pauseChannel(false));
+        .add("POST", "/topic/delete", MANAGE_TOPIC, onTopic(this::deleteTopic))
+        .add("POST", "/topic/empty", MANAGE_TOPIC, this::emptyTopic)
+        .add("POST", "/topic/pause", MANAGE_TOPIC, pauseTopic(true))
+        .add("POST", "/topic/unpause", MANAGE_TOPIC, pauseTopic(false))
+        .add("POST", "/channel/delete", MANAGE_TOPIC, this::deleteChannel)
+        .add("POST", "/channel/empty", MANAGE_TOPIC, onChannel(EmptyChannel::new))
+        .add("POST", "/channel/pause", MANAGE_TOPIC, pauseChannel(true))
+        .add("POST", "/channel/unpause", MANAGE_TOPIC, pauseChannel(false));
   }
 
   private CompletionStage<Done> emptyTopic(Exchange exchange) {
@@ -231,10 +233,10 @@ public final class NsqdRoutes implements HttpSite {
         .addOwn("POST", "/backup/stored", Access.BACKUP, exchange -> backupStored(exchange, status))
         .addOwn("DELETE", "/backup/stored", ADMIN_NODE, any -> status.forgetBackups())
         .add("GET", "/config/:", MONITOR_NODE, config::config)
-        .addReading("PUT", "/config/:", ADMIN_NODE, config::config)
-        .addNow("POST", "/loglevel/set", ADMIN_NODE, LogLevels::setYouzan)
-        .addNow("PUT", "/debug/setblockrate", ADMIN_NODE, DebugRoutes::setBlockRate)
-        .addNow("POST", "/debug/freememory", ADMIN_NODE, DebugRoutes::freeMemory);
+        .addReading("PUT", "/config/:", MANAGE_NODE, config::config)
+        .addNow("POST", "/loglevel/set", MANAGE_NODE, LogLevels::setYouzan)
+        .addNow("PUT", "/debug/setblockrate", MANAGE_NODE, DebugRoutes::setBlockRate)
+        .addNow("POST", "/debug/freememory", MANAGE_NODE, DebugRoutes::freeMemory);
   }
 
   /** Whether publishers may also use other nodes, even if no topic is on them yet. */

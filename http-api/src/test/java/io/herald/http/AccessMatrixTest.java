@@ -13,6 +13,7 @@ import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
@@ -32,9 +33,11 @@ import org.junit.jupiter.params.provider.CsvFileSource;
 class AccessMatrixTest {
   private static final String MATRIX = "/access-matrix.csv";
   private static final int PAGE_COLUMN = 9;
+  private static final int GUEST_COLUMN = 12;
   private static final Set<String> PROBES = Set.of("/ping", "/ready", "/alive");
 
   private static Callers callers;
+  private static Path adminToken;
   private static TestNode nsqd;
   private static TestLookup nsqlookupd;
   private static TestNode openNsqd;
@@ -53,8 +56,9 @@ class AccessMatrixTest {
             .write();
     nsqd = TestNode.start(callers.flags());
     nsqlookupd = TestLookup.start(callers.flags());
-    openNsqd = TestNode.start();
-    openNsqlookupd = TestLookup.start();
+    adminToken = directory.resolve("admin-token");
+    openNsqd = TestNode.start("--admin-token-file=" + adminToken);
+    openNsqlookupd = TestLookup.start("--admin-token-file=" + adminToken);
   }
 
   @AfterAll
@@ -70,7 +74,7 @@ class AccessMatrixTest {
    * Columns: site, method, target; the result for an unrestricted publisher, reader and
    * administrator; the result for a caller with all roles that is limited to the topic {@code own}
    * and requests that topic, another topic, or none; the result of a cross-site request; and the
-   * result for an unrestricted consumer and monitor.
+   * result for an unrestricted consumer and monitor. The last column is for the test below.
    */
   @ParameterizedTest(name = "{0} {1} {2}")
   @CsvFileSource(resources = MATRIX, delimiter = '|')
@@ -132,6 +136,33 @@ class AccessMatrixTest {
     assertThat(probe.send(method, target, new byte[0], "Origin: http://evil.example").text())
         .contains("\"code\":\"FOREIGN_ORIGIN\"");
     assertThat(method.equals("GET") || expected.equals("403")).isTrue();
+  }
+
+  /** Without any flag, a request that is not from this machine is a guest's. */
+  @ParameterizedTest(name = "{0} {1} {2}")
+  @CsvFileSource(resources = MATRIX, delimiter = '|')
+  void byDefaultOnlyWhatNsqOffersIsOpenToOthers(ArgumentsAccessor row) throws IOException {
+    String method = row.getString(1);
+    String target = row.getString(2).replace("TOPIC", "own");
+    String expected = row.getString(GUEST_COLUMN);
+    HttpProbe probe = row.getString(0).equals("nsqd") ? openNsqd.probe() : openNsqlookupd.probe();
+    String relayed = "X-Forwarded-For: 192.0.2.1";
+    byte[] body = method.equals("GET") ? new byte[0] : "info".getBytes(UTF_8);
+
+    Reply guest = probe.send(method, target, body, relayed);
+    if (expected.equals("ok")) {
+      assertThat(guest.code()).isNotIn(401, 403);
+      return;
+    }
+    assertThat(expected).isEqualTo("401");
+    assertThat(guest.code()).isEqualTo(401);
+    assertThat(guest.text()).contains("ADMIN_TOKEN_REQUIRED", adminToken.toString());
+    assertThat(probe.send(method, target, body, relayed, callers.header("admin")).code())
+        .as("another token")
+        .isEqualTo(401);
+    String token = "Authorization: Bearer " + Files.readString(adminToken).strip();
+    assertThat(probe.send(method, target, body, relayed, token).code()).isNotIn(401, 403);
+    assertThat(probe.send(method, target, body).code()).as("loopback").isNotIn(401, 403);
   }
 
   @Test

@@ -74,6 +74,7 @@ class ApiDescriptionTest {
     return switch (access) {
       case OPEN -> "none";
       case KNOWN, FIND_TOPIC -> "any";
+      case MANAGE_TOPIC, MANAGE_NODE -> "admin";
       case FIND_CHANNELS, MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> "monitor";
       case READ_TOPIC, READ_NODE, SEARCH_TOPIC, SEARCH_NODE -> "read";
       case PUBLISH -> "publish";

@@ -43,7 +43,9 @@ final class TestLookup implements AutoCloseable, AfterAllCallback {
     try {
       authenticator =
           Authenticator.of(settings, ClientTls.watched(settings.tls(), new CertificateWatch()));
-      CallerFileReloader.start(system, authenticator);
+      if (!settings.auth().authFile().isEmpty()) { // there is no data directory for an admin token
+        CallerFileReloader.start(system, authenticator);
+      }
       gate = HttpGate.of(system, settings, authenticator, () -> 0);
     } catch (TlsFileException | CallerFileException unusable) {
       system.terminate();

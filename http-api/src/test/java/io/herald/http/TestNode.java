@@ -74,7 +74,9 @@ final class TestNode implements AutoCloseable, AfterAllCallback {
     try {
       authenticator =
           Authenticator.of(settings, ClientTls.watched(settings.tls(), new CertificateWatch()));
-      CallerFileReloader.start(system, authenticator);
+      if (!settings.auth().authFile().isEmpty()) { // there is no data directory for an admin token
+        CallerFileReloader.start(system, authenticator);
+      }
       gate = HttpGate.of(system, settings, authenticator, this::securePort);
       LookupRegistry lookup = LookupRegistry.start(system, RegistryRules.DEFAULT);
       routes = new NsqdRoutes(runtime, gate, broker, lookup, lookupds, loaded, info::get, status);

@@ -64,7 +64,7 @@ import picocli.CommandLine.Option;
     abbreviateSynopsis = true,
     name = "pubsub",
     headerHeading =
-        "Example:%n  herald pubsub --http-address=127.0.0.1:8080 &%n"
+        "Example:%n  herald pubsub &%n"
             + "  curl -N 'http://127.0.0.1:8080/sub?topic=greetings&channel=web%%23ephemeral'%n%n",
     description = {
       "Serve topics as HTTP streams (one line per message) and over WebSocket"
@@ -79,7 +79,6 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
   @Option(
       names = "--http-address",
       paramLabel = "HOST:PORT",
-      defaultValue = "0.0.0.0:8080",
       description = "Address to listen on (default: ${DEFAULT-VALUE}).")
   private HostPort address;
 
@@ -113,6 +112,8 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
   PubsubCommand(Console console, BrokerOptions from) {
     super(console);
     this.from = from;
+    // Its clients use its access to the brokers. Only nsq_pubsub keeps the original's address.
+    this.address = HostPort.parse(from.server().isPresent() ? "127.0.0.1:8080" : "0.0.0.0:8080");
   }
 
   @Override

@@ -18,7 +18,7 @@ import javax.security.auth.x500.X500Principal;
 /**
  * Identifies the clients of all ports. The callers file is checked first. A client that it does not
  * list is passed to the auth servers, if there are any, unless it has presented a Herald token.
- * Thread-safe.
+ * Without a callers file, {@link DefaultAccess} decides the rest. Thread-safe.
  */
 public final class Authenticator implements AutoCloseable {
   /**
@@ -29,16 +29,23 @@ public final class Authenticator implements AutoCloseable {
    */
   public record Credentials(
       String remoteIp, boolean isEncrypted, byte[] secret, Optional<X500Principal> subject) {
-    private String token() {
+    String token() {
       return new String(secret, StandardCharsets.UTF_8).strip();
     }
   }
 
   private final Optional<CallerFile> file;
   private final Optional<AuthServers> servers;
+  private final DefaultAccess defaults;
   private final Set<Runnable> reloadListeners = ConcurrentHashMap.newKeySet();
 
   public Authenticator(Optional<CallerFile> file, Optional<AuthServers> servers) {
+    this(file, servers, DefaultAccess.OPEN);
+  }
+
+  private Authenticator(
+      Optional<CallerFile> file, Optional<AuthServers> servers, DefaultAccess defaults) {
+    this.defaults = defaults;
     this.file = file;
     this.servers = servers;
   }
@@ -46,6 +53,12 @@ public final class Authenticator implements AutoCloseable {
   /** An authenticator with no callers file or auth servers, for ports that admit every client. */
   public static Authenticator none() {
     return new Authenticator(Optional.empty(), Optional.empty());
+  }
+
+  /** The authenticator of a standalone nsqlookupd or nsqadmin, which accepts no credentials. */
+  public static Authenticator standalone(Settings settings) {
+    return new Authenticator(
+        Optional.empty(), Optional.empty(), DefaultAccess.withoutToken(settings));
   }
 
   /** Reads the callers file, if any; {@code tls} is for auth servers that use HTTPS. */
@@ -58,12 +71,19 @@ public final class Authenticator implements AutoCloseable {
             : Optional.of(CallerFile.read(Path.of(settings.auth().authFile()), auth)),
         settings.auth().hasServers()
             ? Optional.of(new AuthServers(settings.auth(), tls))
-            : Optional.empty());
+            : Optional.empty(),
+        auth == Auth.NONE ? DefaultAccess.ofNode(settings) : DefaultAccess.withoutToken(settings));
   }
 
-  /** Reads the callers file again if it has changed. Blocks, and requires {@code --auth}. */
+  /** The rules that apply if there is no callers file. */
+  public DefaultAccess defaults() {
+    return defaults;
+  }
+
+  /** Reads the callers file or the admin token again. Blocks. */
   public void reload() {
-    if (file.orElseThrow().reloadIfChanged()) {
+    defaults.reload();
+    if (file.isPresent() && file.get().reloadIfChanged()) {
       reloadListeners.forEach(Runnable::run);
     }
   }
@@ -95,7 +115,7 @@ public final class Authenticator implements AutoCloseable {
     return servers.isPresent();
   }
 
-  /** Whether TCP clients must authenticate. As in nsqd, auth servers alone do not protect HTTP. */
+  /** Whether TCP clients must authenticate. */
   public boolean protectsTcp() {
     return file.isPresent() || servers.isPresent();
   }

@@ -6,18 +6,24 @@ import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
- * An authenticated client and its permissions, which come from the callers file or an auth server.
+ * A client and its permissions, which come from the callers file, an auth server or {@link
+ * DefaultAccess}.
  *
  * @param name the name in the audit log and in statistics; may be empty
  * @param permissions an action is allowed if at least one of these allows it
  * @param isLimited whether the caller is limited to some topics, and denied node-wide operations
  */
 public record Caller(String name, List<Permission> permissions, boolean isLimited) {
-  /** The caller used when authentication is disabled. */
-  public static final Caller ANONYMOUS =
-      new Caller("", List.of(new Permission(Set.of(Role.ADMIN), any -> true, any -> true)), false);
+  /** An administrator of a node without {@code --auth}; see {@link DefaultAccess}. */
+  public static final Caller ANONYMOUS = unnamed(Role.ADMIN);
+
+  /** Any other client of such a node. It may do what nsqd's HTTP port lets anyone do. */
+  static final Caller GUEST = unnamed(Role.PUBLISH, Role.MONITOR, Role.MANAGE);
+
+  static final Caller CONSUMING_GUEST = GUEST.with(unnamed(Role.CONSUME));
 
   /** Roles for some topics; {@code channels} restricts only {@link Role#CONSUME}. */
   public record Permission(Set<Role> roles, Predicate<String> topics, Predicate<String> channels) {
@@ -30,6 +36,23 @@ public record Caller(String name, List<Permission> permissions, boolean isLimite
 
   public Caller {
     permissions = List.copyOf(permissions);
+  }
+
+  private static Caller unnamed(Role... roles) {
+    return new Caller("", List.of(new Permission(Set.of(roles), any -> true, any -> true)), false);
+  }
+
+  /** This caller with the name and the additional permissions of another. */
+  Caller with(Caller other) {
+    return new Caller(
+        other.name,
+        Stream.concat(permissions.stream(), other.permissions.stream()).toList(),
+        isLimited);
+  }
+
+  /** Whether the admin token would give this caller more rights. */
+  public boolean isGuest() {
+    return may(Role.MANAGE) && !may(Role.ADMIN);
   }
 
   /** Whether the caller has a role for any topic. */

@@ -110,7 +110,7 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
   private static List<Role> roles(String words) {
     try {
       return Stream.of(words.toUpperCase(Locale.ROOT).split(",", -1))
-          .map(Role::valueOf)
+          .map(CallerLine::role)
           .distinct()
           .sorted()
           .toList();
@@ -118,6 +118,13 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
       throw new IllegalArgumentException(
           "roles must be publish, consume, monitor, read or admin, or several separated by commas");
     }
+  }
+
+  private static Role role(String word) {
+    if (word.equals(Role.MANAGE.name())) {
+      throw new IllegalArgumentException("only guests have this role without admin");
+    }
+    return Role.valueOf(word);
   }
 
   private static com.google.re2j.Pattern compile(String regex) {

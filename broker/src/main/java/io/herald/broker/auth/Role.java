@@ -14,6 +14,12 @@ public enum Role {
   /** Monitoring, and reading messages with their keys and headers. */
   READ,
 
+  /**
+   * The changes that NSQ lets anyone make, such as creating, pausing, emptying and deleting topics
+   * and channels. Guests have this role, and a callers file grants it only as part of admin.
+   */
+  MANAGE,
+
   /** Everything, including changes to topics, channels and the node. */
   ADMIN;
 

@@ -690,7 +690,10 @@ final class ConnectionSession {
   /** Makes the topic or channel change that a Youzan command requests. Later commands wait. */
   private void administer(ClientCommand command) {
     administered = command;
-    Caller caller = authentication == null ? Caller.ANONYMOUS : authentication.caller();
+    Caller caller =
+        authentication == null
+            ? context.authenticator().defaults().overTcp(remoteIp)
+            : authentication.caller();
     var unused =
         context
             .administration()

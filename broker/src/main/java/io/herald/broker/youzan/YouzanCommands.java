@@ -50,6 +50,13 @@ import org.slf4j.LoggerFactory;
 public final class YouzanCommands implements Administration {
   private static final Logger LOG = LoggerFactory.getLogger(YouzanCommands.class);
 
+  /** The start position at the end of a channel. */
+  private static final String END = "special:-1";
+
+  private static final String NO_REWIND =
+      "a start position can replay finished messages, so a client on another machine needs a node"
+          + " with --admin-open, or with --auth and the admin role";
+
   private final Broker broker;
 
   public YouzanCommands(Broker broker) {
@@ -70,6 +77,9 @@ public final class YouzanCommands implements Administration {
             : requireOrdered(sub).thenCompose(ordered -> order(sub));
       }
       requireAdmin(caller, sub.topic(), "a start position");
+      if (revealsHistory(sub, caller)) {
+        throw new BrokerException(Reason.FORBIDDEN, NO_REWIND);
+      }
       return seek(sub);
     } catch (BrokerException rejection) {
       return CompletableFuture.failedStage(rejection);
@@ -82,7 +92,7 @@ public final class YouzanCommands implements Administration {
     if (!(command instanceof Sub sub)) {
       return CompletableFuture.completedStage(isAdmin(caller, ((CreateTopic) command).topic()));
     }
-    boolean isAdmin = isAdmin(caller, sub.topic());
+    boolean isAdmin = isAdmin(caller, sub.topic()) && !revealsHistory(sub, caller);
     if (!isAdmin || sub.kind() != Sub.Kind.SUB_ORDERED) {
       return CompletableFuture.completedStage(isAdmin);
     }
@@ -91,8 +101,13 @@ public final class YouzanCommands implements Administration {
         : hasConfig(sub, shown -> isOrdered(shown, sub)).thenApply(isOrdered -> !isOrdered);
   }
 
+  /** Whether a guest asks for a position before the end, where finished messages may be. */
+  private static boolean revealsHistory(Sub sub, Caller caller) {
+    return caller.isGuest() && !sub.start().isEmpty() && !sub.start().equals(END);
+  }
+
   private static boolean isAdmin(Caller caller, TopicName topic) {
-    return caller.may(Role.ADMIN, topic.value(), "");
+    return caller.may(Role.MANAGE, topic.value(), "");
   }
 
   private static void requireAdmin(Caller caller, TopicName topic, String action) {

@@ -247,6 +247,19 @@ public final class ClusterView {
     return new Member(own, HeraldVersion.HERALD_VERSION, profile.get(), true, false, false);
   }
 
+  /** The hashes of the other members' admin tokens, including those of members that are down. */
+  public Stream<String> adminTokenHashes() {
+    return others.stream().flatMap(member -> member.profile().adminTokenHash().stream());
+  }
+
+  /** The hosts of the running members that announce no admin token, as in release 1.0. */
+  public Stream<String> hostsWithoutAdminToken() {
+    return others.stream()
+        .filter(member -> member.isReachable() && member.profile().adminTokenHash().isEmpty())
+        .filter(member -> !member.profile().equals(NodeProfile.UNKNOWN))
+        .map(member -> Endpoint.parse(member.endpoint()).host());
+  }
+
   /** All nodes including this one, sorted by endpoint. */
   public List<Member> members() {
     return Stream.concat(Stream.of(self()), others.stream())
@@ -293,6 +306,7 @@ public final class ClusterView {
    * @param replicas the node's replicas; empty unless the store is replicated
    * @param callersChecksum equal on nodes that admit the same callers; 0 if unknown
    * @param hasUnusableCallers whether the node's callers file has become unreadable or invalid
+   * @param adminTokenHash the hash of the node's admin token, which the other nodes also accept
    */
   public record NodeProfile(
       String name,
@@ -304,22 +318,68 @@ public final class ClusterView {
       long load,
       List<ReplicaSummary> replicas,
       long callersChecksum,
-      boolean hasUnusableCallers) {
+      boolean hasUnusableCallers,
+      Optional<String> adminTokenHash) {
     /** A placeholder for a node that has not sent its profile yet. */
-    static final NodeProfile UNKNOWN =
-        new NodeProfile("", "", "", "", "", -1, -1, List.of(), 0, false);
+    static final NodeProfile UNKNOWN = starting(Optional.empty());
 
     private static final ObjectMapper MAPPER =
         new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
+    /** The JSON of {@link #withoutLoad}; the hash is null if there is none. */
+    private record Stored(
+        String name,
+        String tcp,
+        String http,
+        String lookupTcp,
+        String lookupHttp,
+        int partitions,
+        long load,
+        List<ReplicaSummary> replicas,
+        String adminTokenHash) {}
+
+    /** The profile of a node whose ports are not open yet. */
+    public static NodeProfile starting(Optional<String> adminTokenHash) {
+      return new NodeProfile("", "", "", "", "", -1, -1, List.of(), 0, false, adminTokenHash);
+    }
+
+    /** The profile after a greeting. A starting node announces only its admin token. */
+    NodeProfile updatedBy(NodeProfile next) {
+      return next.equals(starting(next.adminTokenHash))
+          ? new NodeProfile(
+              name,
+              tcp,
+              http,
+              lookupTcp,
+              lookupHttp,
+              partitions,
+              load,
+              replicas,
+              callersChecksum,
+              hasUnusableCallers,
+              next.adminTokenHash.or(() -> adminTokenHash))
+          : next;
+    }
+
     /** The profile without the values that change while the node runs. */
     public NodeProfile withoutLoad() {
-      return new NodeProfile(name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of(), 0, false);
+      return new NodeProfile(
+          name, tcp, http, lookupTcp, lookupHttp, -1, -1, List.of(), 0, false, adminTokenHash);
     }
 
     String toJson() {
       try {
-        return MAPPER.writeValueAsString(this);
+        return MAPPER.writeValueAsString(
+            new Stored(
+                name,
+                tcp,
+                http,
+                lookupTcp,
+                lookupHttp,
+                -1,
+                -1,
+                List.of(),
+                adminTokenHash.orElse(null)));
       } catch (JsonProcessingException impossible) {
         throw new IllegalStateException(impossible);
       }
@@ -328,7 +388,19 @@ public final class ClusterView {
     /** Parses a profile; returns {@link #UNKNOWN} if the JSON is invalid. */
     static NodeProfile fromJson(String json) {
       try {
-        return MAPPER.readValue(json, NodeProfile.class);
+        Stored it = MAPPER.readValue(json, Stored.class);
+        return new NodeProfile(
+            it.name,
+            it.tcp,
+            it.http,
+            it.lookupTcp,
+            it.lookupHttp,
+            -1,
+            -1,
+            List.of(),
+            0,
+            false,
+            Optional.ofNullable(it.adminTokenHash));
       } catch (JsonProcessingException foreign) {
         return UNKNOWN;
       }

@@ -163,9 +163,7 @@ final class Peer {
       recordGap(at - heardAt, at);
     }
     greeting = now;
-    if (profile == null || !now.profile().equals(ClusterView.NodeProfile.UNKNOWN)) {
-      profile = now.profile(); // UNKNOWN while the peer is starting
-    }
+    profile = profile == null ? now.profile() : profile.updatedBy(now.profile());
     heardAt = at;
     isListed = true;
     isRejected = false;

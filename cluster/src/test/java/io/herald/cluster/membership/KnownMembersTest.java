@@ -7,6 +7,8 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -23,6 +25,15 @@ class KnownMembersTest {
         .containsEntry(
             Endpoint.parse("a:4550"),
             new ClusterView.NodeProfile(
-                "n", "a:1", "a:2", "a:3", "a:4", -1, -1, List.of(), 0, false));
+                "n", "a:1", "a:2", "a:3", "a:4", -1, -1, List.of(), 0, false, Optional.empty()));
+  }
+
+  /** A backup may use the token of a node that stays down while this one restarts. */
+  @Test
+  void theHashOfAMembersAdminTokenIsRemembered(@TempDir Path directory) {
+    var members =
+        Map.of(Endpoint.parse("a:4550"), ClusterView.NodeProfile.starting(Optional.of("sha256:1")));
+    KnownMembers.write(directory, members);
+    assertThat(KnownMembers.read(directory)).isEqualTo(members);
   }
 }

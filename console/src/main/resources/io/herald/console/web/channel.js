@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, count, duration, local, plural, rate} from './format.js';
-import {NEEDS_READ, NSQD_ONLY, ask, call, change, contentFilter, asSentence, undoNote, undoText, warningsOf, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
+import {needsRead, NSQD_ONLY, ask, call, change, contentFilter, asSentence, undoNote, undoText, warningsOf, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
 import {deadLetterCount, deadLetters} from './dead.js';
 import {keys, orderNotice, orderStats} from './keys.js';
 import {STATES} from './message.js';
@@ -65,7 +65,7 @@ export function draw(page, data) {
 }
 
 function tabContent(page, data, tab, names) {
-  if (!mayOpen(page, tab)) return NEEDS_READ;
+  if (!mayOpen(page, tab)) return needsRead(page);
   switch (tab) {
     case 'replay': return replay(page);
     case 'nodes': return parts(data.parts, ['Received', part => rate(part.received_per_second)]);

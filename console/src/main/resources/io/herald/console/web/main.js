@@ -78,11 +78,12 @@ function open(known) {
       navigate(page.path + (next ? `?${next}` : ''), true);
     },
     refresh: listen,
+    login: askForToken,
     run
   };
   if (!isSame) {
     notice = undefined;
-    if (problem !== 'login') problem = '';
+    if (problem !== 'login' || me.guest) problem = '';
   }
   document.title = module ? `${module.title(page)} – Herald` : 'Herald';
   show();
@@ -134,8 +135,14 @@ setInterval(() => {
   listen();
 }, 1000);
 
+function askForToken() {
+  rejected({status: 401});
+}
+
 function rejected(rejection) {
-  problem = rejection.status === 401 ? 'login' : rejection.message;
+  // A standalone console has no login, and an administrator has no use for one.
+  const isFinal = rejection.code === 'ADMIN_TOKEN_REQUIRED' && me.node && !(me.guest && me.token_file) && !me.known;
+  problem = rejection.status === 401 && !isFinal ? 'login' : rejection.message;
   if (rejection.status === 401 || rejection.status === 403) { // retrying will not help
     stream?.close();
     stream = undefined;
@@ -190,6 +197,7 @@ function show() {
       </nav>
       <button class="find" @click=${find}>Press / to search</button>
       ${me.name && !login ? html`<span class="soft">${me.name}</span>` : nothing}
+      ${me.guest && me.token_file && !login ? html`<button class="do" @click=${askForToken}>Log in</button>` : nothing}
       ${me.known && !login ? html`<button class="do" @click=${logout}>Log out</button>` : nothing}
     </header>
     <main class=${isOld ? 'old' : ''}>${login ? loginForm() : page.module ? page.module.draw(page, page.answer) : html`
@@ -211,12 +219,17 @@ const notices = login => html`<div class="notices">
 
 const loginForm = () => html`
   <h1>Log in</h1>
-  <p>This node requires a token. Create one with <code>herald token NAME --roles read --file FILE</code>.</p>
+  ${me.token_file ? html`<p>To see messages or administer from another machine, or from outside a container, enter the
+    admin token. Print it on the node with <code>cat ${me.token_file}</code>, or with
+    <code>docker exec CONTAINER cat ${me.token_file}</code>.</p>`
+    : html`<p>This node requires a token. Create one with <code>herald token NAME --roles read --file FILE</code>.</p>`}
   <form class="row" @submit=${async event => {
     event.preventDefault();
     try {
       await call('login', {method: 'POST', body: event.target.elements.token.value});
       problem = '';
+      notice = undefined;
+      await identify();
       start();
     } catch (failure) {
       event.target.elements.token.setCustomValidity(failure.status === 401 ? 'Unknown token.' : failure.message);
@@ -348,7 +361,7 @@ async function identify() {
   me = now;
   Object.assign(names, me.names);
   cluster.hasIndependentNodes = me.has_independent_nodes;
-  if (problem === 'login') {
+  if (problem === 'login' && !me.guest) { // a guest may have left the window to fetch the token
     problem = '';
     listen();
   }

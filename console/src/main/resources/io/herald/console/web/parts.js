@@ -320,7 +320,10 @@ export async function undoNote(answer, names, action) {
 }
 
 /** Shown to a user with the monitor role in place of anything that is derived from messages. */
-export const NEEDS_READ = html`<p class="soft">This needs the read role, because it can show the contents of messages.</p>`;
+export const needsRead = page => page.me.guest
+  ? html`<p class="soft">This can show the contents of messages, so it needs the admin token${page.me.token_file
+    ? html`. <button class="do" @click=${page.login}>Log in</button>` : ' and the console of a node.'}</p>`
+  : html`<p class="soft">This needs the read role, because it can show the contents of messages.</p>`;
 
 /** Shown in place of features that nsqd lacks. */
 export const NSQD_ONLY = html`<p class="soft">This topic exists only on nsqd, which provides neither message browsing nor graphs.</p>`;

@@ -2,7 +2,7 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {age, bytes, count, local, plural, rate} from './format.js';
-import {NEEDS_READ, NSQD_ONLY, ask, call, change, undoNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
+import {needsRead, NSQD_ONLY, ask, call, change, undoNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
@@ -45,9 +45,9 @@ export function draw(page, data) {
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['published', `finished${several}`], {count})}
     <h2>Channels</h2>
     ${topic.channels.length ? channels(topic) : html`<p class="soft">No channel yet. The first consumer creates one and receives the waiting messages.</p>`}
-    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, page.me.may_read ? publishers(page, data) : NEEDS_READ] : html`<nav class="tabs">${Object.entries(TABS).filter(([tab]) => mayOpen(tab)).map(([tab, label]) => html`<a
+    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, page.me.may_read ? publishers(page, data) : needsRead(page)] : html`<nav class="tabs">${Object.entries(TABS).filter(([tab]) => mayOpen(tab)).map(([tab, label]) => html`<a
       href=${`topics/${path(name)}${tab && `?tab=${tab}`}${tab === 'search' && page.state.wanted ? `&${page.state.wanted}` : ''}`} aria-current=${current === tab ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${!mayOpen(current) ? NEEDS_READ : {search, publishers, partitions, settings: () => settings(page, {topic: name})}[current]?.(page, data) ?? tail(page, data)}`}`;
+    ${!mayOpen(current) ? needsRead(page) : {search, publishers, partitions, settings: () => settings(page, {topic: name})}[current]?.(page, data) ?? tail(page, data)}`}`;
 }
 
 function channels(topic) {

@@ -43,7 +43,11 @@ public enum Access {
   PUBLISH(Role.PUBLISH, true, false),
   /** Consuming from a channel of the query's topic. */
   CONSUME(Role.CONSUME, true, false),
-  /** Changing the query's topic. */
+  /** A change to the query's topic that NSQ's own API has, and that reveals no message. */
+  MANAGE_TOPIC(Role.MANAGE, true, false),
+  /** The same for the node, or inspecting its process. */
+  MANAGE_NODE(Role.MANAGE, false, true),
+  /** Any other change to the query's topic. */
   ADMIN_TOPIC(Role.ADMIN, true, false),
   /** Importing messages into the query's topic. Its many batches would flood the audit log. */
   IMPORT(Role.ADMIN, true, false),
@@ -51,7 +55,7 @@ public enum Access {
   BACKUP(Role.ADMIN, false, true),
   /** A change for which the route itself checks the topics, because the query names none. */
   ADMIN_ANY(Role.ADMIN, false, false),
-  /** Changing the node, or inspecting its process. */
+  /** Any other change to the node, or a backup. */
   ADMIN_NODE(Role.ADMIN, false, true);
 
   private final Role role;
@@ -64,18 +68,28 @@ public enum Access {
     this.ofNode = ofNode;
   }
 
+  /** The role that the route needs; null if any caller may use it. */
+  Role role() {
+    return role;
+  }
+
+  /** Whether the query's names matter. An auth server limits what a guest may consume. */
+  boolean dependsOnNames(Caller caller) {
+    return caller.isLimited() || (this == CONSUME && caller.isGuest());
+  }
+
   /** Whether a caller may use the route; the topic and channel are empty if the query has none. */
   boolean isGranted(Caller caller, String topic, String channel) {
     if (role != null && !caller.may(role)) {
       return false;
     }
-    if (!caller.isLimited() || (this == MONITOR_OWN_TOPICS && topic.isEmpty())) {
+    if (!dependsOnNames(caller) || (this == MONITOR_OWN_TOPICS && topic.isEmpty())) {
       return true;
     }
     if (!ofTopic) {
       return !ofNode;
     }
-    return !topic.isEmpty()
+    return (!topic.isEmpty() || !caller.isLimited())
         && (role == null ? caller.mayUse(topic) : caller.may(role, topic, channel));
   }
 
@@ -83,6 +97,7 @@ public enum Access {
   boolean allowsCrossSite() {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, PUBLISH, CONSUME -> false;
+      case MANAGE_TOPIC, MANAGE_NODE -> false;
       case ADMIN_TOPIC, IMPORT, BACKUP, ADMIN_ANY, ADMIN_NODE -> false;
       case OPEN, KNOWN, FIND_TOPIC, FIND_CHANNELS -> true;
       case MONITOR_ANY, MONITOR_TOPIC, MONITOR_OWN_TOPICS, MONITOR_NODE -> true;
@@ -96,6 +111,7 @@ public enum Access {
         || this == MONITOR_TOPIC
         || this == READ_TOPIC
         || this == SEARCH_TOPIC
+        || this == MANAGE_TOPIC
         || this == ADMIN_TOPIC;
   }
 
@@ -106,6 +122,6 @@ public enum Access {
 
   /** Whether permitted requests are also audited. */
   boolean isAudited() {
-    return role == Role.ADMIN && this != IMPORT && this != BACKUP;
+    return role == Role.MANAGE || (role == Role.ADMIN && this != IMPORT && this != BACKUP);
   }
 }

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
+import akka.http.javadsl.model.HttpProtocols;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.RemoteAddress;
@@ -16,6 +17,7 @@ import io.herald.broker.auth.AuthServers.AuthFailure;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.auth.Authenticator.Credentials;
 import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.DefaultAccess;
 import io.herald.broker.auth.Role;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.tls.CertificateSubject;
@@ -32,31 +34,54 @@ import io.herald.protocol.name.TopicName;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import java.util.stream.StreamSupport;
 import javax.net.ssl.SSLSession;
 import javax.security.auth.x500.X500Principal;
 
 /**
  * Authenticates and authorizes callers: 401 for a missing or invalid token, 403 for a missing role
  * or a forbidden topic. TLS has already verified client certificates, so only their subject is
- * looked up here.
+ * looked up here. Without {@code --auth}, {@link DefaultAccess} decides, and a guest that lacks a
+ * role gets 401, because the admin token would help.
  */
 public final class HttpGate {
   /** What the auth servers have granted for a request's bearer token. */
   public static final AttributeKey<Granted> GRANTED =
       AttributeKey.create("herald-granted", Granted.class);
 
+  /** The caller for whom the console asks its own node, which has no {@code --auth}. */
+  public static final AttributeKey<Caller> ON_BEHALF =
+      AttributeKey.create("herald-on-behalf", Caller.class);
+
+  /**
+   * The admin token of a node that forwards an administrator's request. The Authorization header
+   * keeps the user's own token, which the other node may already need while --auth is rolled out.
+   */
+  private static final String VOUCHER = "Herald-Admin-Token";
+
+  /** The headers, in lower case, that a proxy adds. */
+  private static final Pattern OF_PROXY =
+      Pattern.compile("forwarded|via|x-forwarded-.*|x-envoy-.*|.*-(real|client|connecting)-ip");
+
+  private static final Pattern CONSUMING =
+      Pattern.compile("/channel/(receive|finish|requeue|touch)");
+
   /** The bearer token about which no auth server could decide. */
   private static final AttributeKey<Undecided> UNDECIDED =
       AttributeKey.create("herald-undecided", Undecided.class);
 
   private static final String BEARER = "Bearer ";
+  private static final String CHALLENGE = "Bearer realm=\"herald\"";
 
   /** The protocol name that Java reports for a session without a handshake. */
   private static final String NO_PROTOCOL = "NONE";
@@ -98,7 +123,7 @@ public final class HttpGate {
   }
 
   /**
-   * Creates a gate. Without a callers file, it admits every caller.
+   * Creates a gate.
    *
    * @param httpsPort the port to report in the error when a client certificate, and therefore TLS,
    *     is required
@@ -113,9 +138,9 @@ public final class HttpGate {
         AllowedHosts.of(settings, blocking), authenticator, httpsPort, Scheme.HTTP, any -> false);
   }
 
-  /** Creates a gate that admits every caller. */
+  /** Creates the gate of a standalone nsqlookupd or nsqadmin. */
   public static HttpGate open(ActorSystem<?> system, Settings settings) {
-    return of(system, settings, Authenticator.none(), () -> 0);
+    return of(system, settings, Authenticator.standalone(settings), () -> 0);
   }
 
   /**
@@ -144,14 +169,14 @@ public final class HttpGate {
    * A known caller also authenticates the connection.
    */
   public Optional<Caller> callerOf(HttpRequest request) {
-    if (isOpen()) {
-      return Optional.of(Caller.ANONYMOUS);
-    }
     Optional<Caller> granted =
         request
             .getAttribute(GRANTED)
             .filter(each -> each.secret.equals(tokenOf(request)))
             .map(Granted::caller);
+    if (isOpen()) {
+      return request.getAttribute(ON_BEHALF).or(() -> Optional.of(byDefault(request, granted)));
+    }
     Optional<Caller> caller = authenticator.listed(credentialsOf(request)).or(() -> granted);
     if (caller.isPresent()) {
       request.getAttribute(HttpConnection.OF_REQUEST).ifPresent(HttpConnection::authenticated);
@@ -159,19 +184,69 @@ public final class HttpGate {
     return caller;
   }
 
+  private Caller byDefault(HttpRequest request, Optional<Caller> granted) {
+    DefaultAccess defaults = authenticator.defaults();
+    if (request.getHeader(VOUCHER).filter(it -> defaults.isAdminToken(it.value())).isPresent()) {
+      return Caller.ANONYMOUS;
+    }
+    InetAddress reached =
+        request.getAttribute(HttpConnection.OF_REQUEST).map(HttpConnection::reached).orElse(null);
+    return defaults.overHttp(credentialsOf(request), isRelayed(request), reached, granted);
+  }
+
+  /**
+   * Whether a proxy may have passed a request on. By default, nginx adds no header, but it uses
+   * HTTP/1.0, which no browser and none of Herald's commands does.
+   */
+  private static boolean isRelayed(HttpRequest request) {
+    return request.protocol().equals(HttpProtocols.HTTP_1_0)
+        || StreamSupport.stream(request.getHeaders().spliterator(), false)
+            .anyMatch(header -> OF_PROXY.matcher(header.lowercaseName()).matches());
+  }
+
+  /**
+   * The headers that give a forwarded request the rights of its caller, whatever the address from
+   * which this server connects.
+   *
+   * @param isMember whether the request goes to a node of this cluster, which may see secrets
+   */
+  public Map<String, String> headersToForward(Caller caller, boolean isMember) {
+    if (caller.isGuest()) {
+      return Map.of("Forwarded", "for=unknown");
+    }
+    return isMember ? Map.of(VOUCHER, authenticator.defaults().token()) : Map.of();
+  }
+
+  /** The file with the admin token; empty if this server has none. */
+  public Optional<Path> adminTokenFile() {
+    return authenticator.defaults().tokenFile();
+  }
+
+  /** Whether a request has a token with which a user can log in. */
+  public boolean hasValidToken(HttpRequest request) {
+    return isOpen()
+        ? authenticator.defaults().isAdminToken(tokenOf(request))
+        : callerOf(request).isPresent();
+  }
+
+  /** The error for a caller that lacks a role. */
+  public HttpError denial(Caller caller, Role lacking) {
+    return caller.isGuest()
+        ? new HttpError(401, "ADMIN_TOKEN_REQUIRED", authenticator.defaults().advice(lacking))
+        : new HttpError(403, "FORBIDDEN");
+  }
+
   /**
    * Wraps a site so that the auth servers are asked about each request whose bearer token is not in
    * the callers file. Their responses are not cached, because HTTP has no session to store them in.
    */
   public HttpSite askingAuthServers(HttpSite site, HttpRuntime runtime) {
-    if (isOpen()) {
+    if (!authenticator.hasServers()) {
       return site;
     }
     return request -> {
       Optional<CompletableFuture<AuthGrant>> query =
-          !authenticator.hasServers() || tokenOf(request).isEmpty() || callerOf(request).isPresent()
-              ? Optional.empty()
-              : authenticator.query(credentialsOf(request));
+          needsGrant(request) ? authenticator.query(credentialsOf(request)) : Optional.empty();
       if (query.isEmpty()) {
         return site.handle(request);
       }
@@ -189,6 +264,17 @@ public final class HttpGate {
               runtime.executor())
           .thenCompose(response -> response);
     };
+  }
+
+  /** Without {@code --auth}, only a guest's consuming depends on the auth servers. */
+  private boolean needsGrant(HttpRequest request) {
+    if (tokenOf(request).isEmpty()) {
+      return false;
+    }
+    return isOpen()
+        ? CONSUMING.matcher(request.getUri().getPathString()).matches()
+            && callerOf(request).orElseThrow().isGuest()
+        : callerOf(request).isEmpty();
   }
 
   /** Handles a request about which an auth server has decided; the grant is null after a denial. */
@@ -272,10 +358,10 @@ public final class HttpGate {
     if (plain.isPresent()) {
       return plain;
     }
-    if (isOpen()) {
-      return Optional.empty();
-    }
     Optional<Caller> caller = callerOf(exchange.request());
+    if (isOpen()) {
+      return rejectionOf(caller.orElseThrow(), exchange, access);
+    }
     if (access == Access.OPEN) {
       if (caller.filter(known -> known.may(Role.MONITOR) && !known.isLimited()).isEmpty()) {
         exchange.restrict();
@@ -381,7 +467,7 @@ public final class HttpGate {
     String error = tokenOf(exchange.request()).isEmpty() ? "" : ", error=\"invalid_token\"";
     return exchange
         .rejection(unauthenticated(exchange.request()))
-        .addHeader(RawHeader.create("WWW-Authenticate", "Bearer realm=\"herald\"" + error));
+        .addHeader(RawHeader.create("WWW-Authenticate", CHALLENGE + error));
   }
 
   /** Rejects a request without a certificate, or with one that is not in the callers file. */
@@ -393,15 +479,36 @@ public final class HttpGate {
   }
 
   /** Checks the roles and topics of an authenticated caller. */
-  static Optional<HttpResponse> rejectionOf(Caller caller, Exchange exchange, Access access) {
+  Optional<HttpResponse> rejectionOf(Caller caller, Exchange exchange, Access access) {
     exchange.caller(caller);
-    return isGranted(caller, exchange, access)
-        ? Optional.empty()
-        : reject(caller.name(), exchange, exchange.rejection(new HttpError(403, "FORBIDDEN")));
+    Access needed = rewinds(exchange, access) ? Access.ADMIN_TOPIC : access;
+    if (isGranted(caller, exchange, needed)) {
+      return Optional.empty();
+    } else if (isUndecided(exchange.request())) {
+      return Optional.of(exchange.rejection(unauthenticated(exchange.request())));
+    }
+    HttpError error = denial(caller, needed.role());
+    if (!caller.isGuest()) {
+      return reject(caller.name(), exchange, exchange.rejection(error));
+    }
+    if (!tokenOf(exchange.request()).isEmpty()) {
+      error = error.withMessage("the token does not grant this; " + error.sentence());
+    }
+    return reject( // in Herald's format on every route, because NSQ's has no room for the advice
+        caller.name(),
+        exchange,
+        Responses.problem(error).addHeader(RawHeader.create("WWW-Authenticate", CHALLENGE)));
+  }
+
+  /** Whether Herald's parameter on NSQ's route would start a channel among finished messages. */
+  private static boolean rewinds(Exchange exchange, Access access) {
+    return access == Access.MANAGE_TOPIC
+        && exchange.path().equals("/channel/create")
+        && !exchange.queryOrEmpty("from").isEmpty();
   }
 
   private static boolean isGranted(Caller caller, Exchange exchange, Access access) {
-    if (!caller.isLimited()) {
+    if (!access.dependsOnNames(caller)) {
       return access.isGranted(caller, "", "");
     }
     List<String> topics = values(exchange, "topic");

@@ -390,7 +390,7 @@ public class RouteTable implements HttpSite {
     try {
       Optional<HttpResponse> rejection =
           gate.rejectionWithoutTls(exchange, route.access)
-              .or(() -> HttpGate.rejectionOf(caller, exchange, route.access));
+              .or(() -> gate.rejectionOf(caller, exchange, route.access));
       if (rejection.isEmpty()) {
         authorize(exchange, route.others, body);
         if (route.access.isAudited()) {

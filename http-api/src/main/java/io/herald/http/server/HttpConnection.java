@@ -26,6 +26,7 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.NetUtil;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
@@ -265,6 +266,11 @@ public final class HttpConnection {
 
   Channel socket() {
     return socket;
+  }
+
+  /** The node's address to which the client has connected; null for a Unix socket. */
+  public InetAddress reached() {
+    return socket.localAddress() instanceof InetSocketAddress local ? local.getAddress() : null;
   }
 
   InetSocketAddress peer() {

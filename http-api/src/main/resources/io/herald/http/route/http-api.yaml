@@ -25,7 +25,9 @@
 description: |
   Each HTTP port serves its own description at `/openapi.json`, because some paths exist on both ports with different meanings. The console port is not described: it serves nsqadmin's API, and endpoints that are private to the console's pages.
 
-  **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`, and `/v1/logs` has the errors of OTLP. Any endpoint may return 400 for an invalid request, 401 or 403 if authentication is enabled, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
+  **Errors.** Herald's own endpoints return `{"code":…,"message":…}`, and their headers start with `Herald-`. Endpoints that come from NSQ or Youzan's NSQ keep the form `{"message":CODE}`, and `/v1/logs` has the errors of OTLP. Any endpoint may return 400 for an invalid request, 401 or 403 if the caller lacks access, 503 if nothing was changed and the request can be retried, or 504 if the outcome is unknown.
+
+  **Access.** Without `--auth`, other machines need the node's admin token as a bearer token for the role `read`, and for the role `admin` except in NSQ's own API.
 
   **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip`, `deflate` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
 

@@ -203,7 +203,8 @@ class ChartTest {
     assertThat(herald.toString())
         .contains("readinessProbe", "\"readOnlyRootFilesystem\":false")
         .doesNotContain("livenessProbe");
-    assertThat(herald.findValuesAsText("mountPath")).containsExactly("/data", "/tmp", "/scratch");
+    assertThat(herald.findValuesAsText("mountPath"))
+        .containsExactly("/data", "/tmp", "/etc/herald/tokens", "/scratch");
     assertThat(objects.get("Job/shop-logs-scale-down").findValuesAsText("priorityClassName"))
         .containsExactly("low");
     assertThat(objects.get("StatefulSet/shop-jobs").findValues("priorityClassName")).isEmpty();
@@ -301,6 +302,35 @@ class ChartTest {
         .containsAll(specs.get("Service/shop-herald-backup").get("selector").properties())
         .doesNotContainAnyElementsOf(specs.get("Service/shop-herald").get("selector").properties());
     assertThat(specs).containsKey("ServiceMonitor/shop-herald-backup");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"'', shop-herald-admin-token", "own, own"})
+  void theNodesTheHookAndTheBackupShareAnAdminToken(String named, String secret)
+      throws IOException {
+    Map<String, JsonNode> objects =
+        objects(template(0, "backup.url=s3://b/p,tokens.adminSecret=" + named));
+    assertThat(objects.containsKey("Secret/" + secret)).isEqualTo(named.isEmpty());
+    if (named.isEmpty()) {
+      assertThat(objects.get("Secret/" + secret).at("/data/admin-token").asText())
+          .asBase64Decoded()
+          .asString()
+          .matches("herald_\\w{43}");
+    }
+    Map.of(
+            "StatefulSet/shop-herald", "--admin-token-file=",
+            "Job/shop-herald-scale-down", "\"HERALD_TOKEN_FILE\",\"value\":\"",
+            "Deployment/shop-herald-backup", "--token-file=")
+        .forEach(
+            (name, option) -> {
+              JsonNode pod = objects.get(name).at("/spec/template/spec");
+              JsonNode volume = pod.get("volumes").findValue("secret");
+              assertThat(volume.get("secretName").asText()).isEqualTo(secret);
+              assertThat(volume.at("/items/0/key").asText()).isEqualTo("admin-token");
+              assertThat(pod.get("containers").toString())
+                  .contains("\"mountPath\":\"/etc/herald/tokens\"")
+                  .contains(option + "/etc/herald/tokens/" + volume.at("/items/0/path").asText());
+            });
   }
 
   @Test

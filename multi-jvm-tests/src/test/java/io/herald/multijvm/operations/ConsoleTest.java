@@ -33,6 +33,7 @@ import java.time.LocalDateTime;
 import java.time.ZoneId;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -788,6 +789,25 @@ class ConsoleTest {
       assertThat(page.locator("tbody tr").last()).containsText("<img src=x");
       assertThat(page.locator("main img, main script")).hasCount(0);
     }
+    assertThat(browser.complaints()).isEmpty();
+  }
+
+  @Test
+  void aGuestSeesMessagesOnlyAfterItHasLoggedInWithTheAdminToken() throws Exception {
+    String topic = finished(1);
+    Page page = open("");
+    page.setExtraHTTPHeaders(Map.of("X-Forwarded-For", "192.0.2.1"));
+    page.navigate(page.url() + "topics/" + topic + "?tab=search");
+    assertThat(page.getByText("it needs the admin token")).isVisible();
+    assertThat(button(page, "Pause").first()).isVisible();
+
+    button(page, "Log in").last().click();
+    Path file = Path.of(page.locator("main code").first().innerText().replaceFirst("cat ", ""));
+    page.getByPlaceholder("Token").fill(Files.readString(file).strip());
+    button(page, "Log in").click();
+    assertThat(button(page, "Log out")).isVisible();
+    page.navigate(page.url().replace("?tab=search", ""));
+    assertThat(page.getByText("\"order\"").first()).isVisible();
     assertThat(browser.complaints()).isEmpty();
   }
 

@@ -232,7 +232,13 @@ final class Kubelet implements AutoCloseable {
             .asText(name(pod) + "-" + volume.get("name").asText());
     Path directory = Files.createDirectories(files.resolve(name));
     JsonNode secret = volume.path("secret");
-    if (secret.has("items")) {
+    if (secret.path("optional").asBoolean()
+        && !plane
+            .get(ControlPlane.CORE + "secrets")
+            .findValues("name")
+            .contains(secret.get("secretName"))) {
+      return name;
+    } else if (secret.has("items")) {
       for (JsonNode item : secret.get("items")) {
         Files.writeString(
             directory.resolve(item.get("path").asText()),

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.TextNode;
 import io.herald.broker.auth.BearerToken;
 import io.herald.multijvm.faults.harness.Namespaces;
 import io.herald.multijvm.harness.ChildProcess;
@@ -93,6 +94,7 @@ class KubernetesTest {
       assertThat(http.post("/pub?topic=t&partition=" + partition, "kept").status()).isEqualTo(200);
     }
     expectConsoleNames();
+    expectAdminToken();
 
     helm(
         0,
@@ -175,6 +177,13 @@ class KubernetesTest {
     return new ObjectMapper()
         .readTree(
             plane.send("GET", "https://" + network.host(1) + ":4152" + path, reader, "").body());
+  }
+
+  private void expectAdminToken() throws Exception {
+    String search = "http://" + network.host(0) + ":4151/message/search?topic=t";
+    String token = kubelet.secret(new TextNode("herald-admin-token"), new TextNode("admin-token"));
+    assertThat(plane.send("GET", search, "", "").statusCode()).isEqualTo(401);
+    assertThat(plane.send("GET", search, token, "").body()).contains("kept");
   }
 
   private void expectScrape() throws Exception {

@@ -63,6 +63,7 @@ public final class DataDirectory implements AutoCloseable {
   /** Every file and subdirectory that Herald may create at the top level of a data directory. */
   public static final Set<String> NAMES =
       Set.of(
+          "admin-token",
           "archive",
           "archive.tmp",
           "archive-claim",

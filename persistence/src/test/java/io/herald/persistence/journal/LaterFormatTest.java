@@ -33,8 +33,9 @@ class LaterFormatTest {
   private static final String NEWEST = LogFile.name(4);
   private static final String SNAPSHOT = "snapshots/plain/0000000000000000002-7.snap";
 
-  /** Nothing reads what an earlier process has left in these. */
-  private static final Set<String> UNVERSIONED = Set.of("lock", "raft.old", "raft.gone");
+  /** Nothing reads what an earlier process has left in these, and operators may write the token. */
+  private static final Set<String> UNVERSIONED =
+      Set.of("lock", "raft.old", "raft.gone", "admin-token");
 
   private static final Change LINE = file -> write(file, "herald-format 2\nanything");
   private static final Change JSON = file -> write(file, "{\"a\":[],\"formatVersion\":2}");

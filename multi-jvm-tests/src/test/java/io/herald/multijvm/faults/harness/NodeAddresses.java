@@ -28,7 +28,10 @@ public record NodeAddresses(
   }
 
   public LaunchOptions in(LaunchOptions options) {
-    return options
+    // From outside a node's network namespace, the tests would need its admin token.
+    return (http.getAddress().isLoopbackAddress()
+            ? options
+            : options.withHerald("--admin-open", "true"))
         .with("--tcp-address", text(tcp))
         .with("--http-address", text(http))
         .with("--lookup-tcp-address", text(lookupTcp))

@@ -1,0 +1,191 @@
+package io.herald.broker.auth;
+
+import io.herald.broker.auth.Authenticator.Credentials;
+import io.herald.config.Endpoint;
+import io.herald.config.Settings;
+import io.herald.config.TlsSettings.Required;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.file.Path;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Who may do what on a server without {@code --auth}. It reveals no more than nsqd would with the
+ * same flags. Thread-safe.
+ *
+ * <pre>
+ *   from this machine, with an admin token, or with --admin-open ──► everything
+ *   anyone else, if the TCP port would let it consume ─────────────► a guest that may consume
+ *   anyone else ───────────────────────────────────────────────────► a guest
+ * </pre>
+ */
+public final class DefaultAccess {
+  /** Lets every client do everything. */
+  static final DefaultAccess OPEN = new DefaultAccess(true, Optional.empty(), Optional.empty());
+
+  /**
+   * The addresses from which this machine's programs connect. The rest of 127.0.0.0/8 is not
+   * trusted, because the sidecar of a service mesh relays other machines' connections from there.
+   */
+  private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "::1");
+
+  private final boolean isOpen;
+  private final Optional<AdminToken> token;
+  private final Optional<TcpPort> tcp;
+  private volatile Members members = new Members(Stream::empty, Stream::empty);
+  private volatile Set<InetAddress> addressesOfOlderMembers = Set.of();
+
+  /** Replaces the admin token on a node with {@code --auth}, whose peers may not have it yet. */
+  private final String voucher = BearerToken.random();
+
+  /**
+   * The other members of the cluster.
+   *
+   * @param tokenHashes their {@link #tokenHash}es
+   * @param olderHosts the hosts of the running members that have none, because they run release
+   *     1.0. Until they are upgraded, only their address identifies the requests that they forward
+   */
+  public record Members(
+      Supplier<Stream<String>> tokenHashes, Supplier<Stream<String>> olderHosts) {}
+
+  /**
+   * What the TCP port asks of a consumer.
+   *
+   * @param listensOn whether other machines reach the port through this address of the node
+   */
+  private record TcpPort(Predicate<InetAddress> listensOn, boolean needsTls, boolean needsAuth) {
+    static TcpPort of(Settings settings) {
+      Endpoint address = settings.broker().tcpAddress();
+      InetAddress bound = address.isExternal() ? address.socketAddress().getAddress() : null;
+      return new TcpPort(
+          reached -> bound != null && (bound.isAnyLocalAddress() || bound.equals(reached)),
+          settings.tls().tlsRequired() != Required.FALSE,
+          settings.auth().hasServers());
+    }
+
+    /** The TLS handshake of every port has already applied the policy for client certificates. */
+    boolean isReachedBy(Credentials client, InetAddress reached) {
+      return listensOn.test(reached) && (client.isEncrypted() || !needsTls);
+    }
+  }
+
+  private DefaultAccess(boolean isOpen, Optional<AdminToken> token, Optional<TcpPort> tcp) {
+    this.isOpen = isOpen;
+    this.token = token;
+    this.tcp = tcp;
+  }
+
+  static DefaultAccess ofNode(Settings settings) throws CallerFileException {
+    AdminToken token = new AdminToken(settings.node().adminTokenFile());
+    Path file = settings.auth().namedAdminTokenFile().orElse(token.file());
+    if (!file.toAbsolutePath().normalize().equals(token.file())) { // that waits for its directory
+      token = AdminToken.read(file);
+    }
+    return new DefaultAccess(
+        settings.auth().adminOpen(), Optional.of(token), Optional.of(TcpPort.of(settings)));
+  }
+
+  /** For a node with {@code --auth}, and for nsqlookupd and nsqadmin, which store nothing. */
+  static DefaultAccess withoutToken(Settings settings) {
+    return new DefaultAccess(settings.auth().adminOpen(), Optional.empty(), Optional.empty());
+  }
+
+  /** Also accepts the admin tokens of the cluster's members. */
+  public void trust(Members others) {
+    members = others;
+  }
+
+  /** The token with which this node vouches for the requests that it forwards. */
+  public String token() {
+    return token.map(AdminToken::value).orElse(voucher);
+  }
+
+  public String tokenHash() {
+    return BearerToken.hashText(token());
+  }
+
+  /** Where an operator finds the token. */
+  public Optional<Path> tokenFile() {
+    return token.map(AdminToken::file);
+  }
+
+  /** Reads the token and resolves the members' hosts again. Blocks. */
+  public void reload() {
+    if (token.isPresent()) {
+      token.get().reload();
+      addressesOfOlderMembers =
+          members.olderHosts.get().flatMap(DefaultAccess::addresses).collect(Collectors.toSet());
+    }
+  }
+
+  private static Stream<InetAddress> addresses(String host) {
+    try {
+      return Stream.of(InetAddress.getAllByName(host));
+    } catch (UnknownHostException gone) {
+      return Stream.empty();
+    }
+  }
+
+  private boolean isOlderMember(String ip) {
+    Set<InetAddress> older = addressesOfOlderMembers;
+    return !older.isEmpty() && !ip.isEmpty() && addresses(ip).anyMatch(older::contains);
+  }
+
+  /** Comparing hashes is safe from timing attacks, because a client cannot choose one. */
+  public boolean isAdminToken(String presented) {
+    return !presented.isEmpty()
+        && token.isPresent()
+        && Stream.concat(Stream.of(tokenHash()), members.tokenHashes.get())
+            .anyMatch(BearerToken.hashText(presented)::equals);
+  }
+
+  /** The caller on the TCP port, if that port needs no AUTH. */
+  public Caller overTcp(String remoteIp) {
+    return isOpen || LOOPBACK.contains(remoteIp) ? Caller.ANONYMOUS : Caller.CONSUMING_GUEST;
+  }
+
+  /**
+   * The caller on an HTTP port.
+   *
+   * @param isRelayed whether a proxy has passed the request on, so that its address proves nothing
+   * @param reached the node's address to which the client has connected; null if unknown
+   * @param granted what the auth servers have granted for the client's secret
+   */
+  public Caller overHttp(
+      Credentials client, boolean isRelayed, InetAddress reached, Optional<Caller> granted) {
+    boolean isKnownAddress =
+        LOOPBACK.contains(client.remoteIp()) || isOlderMember(client.remoteIp());
+    if (isOpen || (isKnownAddress && !isRelayed) || isAdminToken(client.token())) {
+      return Caller.ANONYMOUS;
+    } else if (tcp.filter(port -> port.isReachedBy(client, reached)).isEmpty()) {
+      return Caller.GUEST;
+    }
+    return tcp.get().needsAuth()
+        ? granted.map(Caller.GUEST::with).orElse(Caller.GUEST)
+        : Caller.CONSUMING_GUEST;
+  }
+
+  /** Tells a guest how to get the access that it lacks. */
+  public String advice(Role lacking) {
+    String where =
+        tokenFile()
+            .map(
+                file ->
+                    (" needs the admin token, which is in the file %s on the node (or in its"
+                            + " container). Pass it with --token-file, HERALD_TOKEN, a client's"
+                            + " auth_secret or the header Authorization: Bearer TOKEN")
+                        .formatted(file))
+            .orElse(" is rejected. Use a Herald node's own port or console, with its admin token");
+    String why =
+        lacking == Role.CONSUME
+            ? "consuming needs what the TCP port needs (its address, TLS or an auth server's"
+                + " secret as the bearer token); otherwise, this request"
+            : "unless it comes directly from 127.0.0.1, this request";
+    return why + where + ". To let anyone in, start the server with --admin-open";
+  }
+}
