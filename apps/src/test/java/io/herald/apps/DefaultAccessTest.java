@@ -152,10 +152,12 @@ class DefaultAccessTest {
   @Test
   void aNodeVouchesForItsAdministratorsWithItsOwnToken() throws IOException {
     String search = "GET /message/search?topic=orders";
-    assertThat(send(AWAY, first.http(), search, "", "Herald-Admin-Token: " + token("second")))
+    assertThat(send(AWAY, first.http(), search, "", "X-Herald-Admin-Token: " + token("second")))
         .contains(SECRET);
-    assertThat(send(AWAY, first.http(), search, "", "Herald-Admin-Token: guessed"))
+    assertThat(send(AWAY, first.http(), search, "", "X-Herald-Admin-Token: guessed"))
         .contains(REFUSED);
+    String publish = "POST /pub?topic=vouched&cluster=true&node=" + first.http();
+    assertThat(send(HERE, second.http(), publish, "x")).startsWith("HTTP/1.1 200");
   }
 
   @Test

@@ -66,8 +66,9 @@ public final class HttpGate {
   /**
    * The admin token of a node that forwards an administrator's request. The Authorization header
    * keeps the user's own token, which the other node may already need while --auth is rolled out.
+   * The name does not begin with "Herald-", because a publish rejects unknown headers that do.
    */
-  private static final String VOUCHER = "Herald-Admin-Token";
+  private static final String VOUCHER = "X-Herald-Admin-Token";
 
   /** The headers, in lower case, that a proxy adds. */
   private static final Pattern OF_PROXY =
