@@ -5,11 +5,8 @@ import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.archive.Tombstones;
 import io.herald.broker.capacity.DiskReserve;
-import io.herald.broker.channel.DeferredAhead;
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.broker.delivery.Limits;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
@@ -28,13 +25,10 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.FormatInUse;
-import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.format.DataFormat;
 import io.herald.common.retry.Backoff;
-import io.herald.common.retry.LogLimit;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
@@ -52,7 +46,6 @@ import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicState;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import java.time.Duration;
@@ -61,12 +54,9 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import java.util.stream.LongStream;
-import java.util.stream.Stream;
 
 /**
  * The log of a partition: the manifest that lists its segments, the open segment, and the newest
@@ -88,32 +78,9 @@ final class PartitionLog {
           event ->
               event instanceof ManifestEvent.PublishKeysKept kept ? 4L * kept.keys().size() : 0);
 
-  /** Limits the deferred messages that are tracked individually for the channels' metrics. */
-  private static final int DEFERRALS_MAX = 32;
-
   static final String UNREADABLE = "the message log cannot be read: the store is not responding";
 
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(200), Duration.ofSeconds(5));
-
-  /**
-   * With the replicated store, the open segment's state is snapshotted after this many events.
-   * After a failover, publishers must wait while the new leader replays the later events.
-   */
-  private static final int EVENTS_PER_SNAPSHOT = 500;
-
-  /** The snapshot interval grows by one event per this many deduplication keys in the snapshot. */
-  private static final int KEYS_PER_EVENT = 8;
-
-  /**
-   * The minimum time between two snapshots of open segments, across all partitions of this node.
-   * Each snapshot needs an fsync, which delays Raft writes.
-   */
-  private static final long SNAPSHOT_PAUSE_NANOS = Duration.ofMillis(500).toNanos();
-
-  private static final NodeRuntime.Local<AtomicLong> NEXT_SNAPSHOT_NANOS =
-      new NodeRuntime.Local<>(() -> new AtomicLong(NodeClock.monotonicNanos()));
-
-  private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
 
   final ActorContext<PartitionProtocol.Command> context; // shared by the partition's components
   final TopicContext shared;
@@ -130,6 +97,7 @@ final class PartitionLog {
   final KeptState<ManifestEvent, ManifestState> manifest;
   private final TailCache cache;
   final StoredKeys keys;
+  final AppendRules appendRules;
   private final LogCleaner cleaner;
   private final Tiering tiering;
   final SegmentAuditor auditor = new SegmentAuditor(this);
@@ -153,7 +121,7 @@ final class PartitionLog {
   private String segmentId; // the persistence ID of the open segment; null after a purge
   private ActorRef<LogSegment.Write> segmentActor; // only for recovery, unless writer is null
   private long lastSequenceNr;
-  private long snapshotSequenceNr; // 0 if the open segment has had no snapshot since startup
+  private final SegmentSnapshots snapshots = new SegmentSnapshots();
   private long segmentNumber; // 0 until the first segment has been opened
   private SegmentState segmentState = SegmentState.EMPTY;
   private Audiences audiences = Audiences.NONE; // those of the manifest and the open segment
@@ -182,8 +150,7 @@ final class PartitionLog {
   private boolean rollFailed;
   private boolean rollsAfterWrite;
   private boolean cachedSinceHousekeeping;
-  private long longestDelayMillis; // of the messages in "deferrals"
-  private final DeferredAhead deferrals;
+  private final RecentDeferrals deferrals;
 
   PartitionLog(
       ActorContext<PartitionProtocol.Command> context,
@@ -193,7 +160,7 @@ final class PartitionLog {
       TopicState topic,
       DedupWindow keyWindow,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
-    this.deferrals = new DeferredAhead(DEFERRALS_MAX, HeapBudget.CHANNELS.of(id.topic()));
+    this.deferrals = new RecentDeferrals(id.topic());
     this.context = context;
     this.shared = shared;
     this.id = id;
@@ -225,6 +192,7 @@ final class PartitionLog {
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, leaderEpoch);
     this.keys = new StoredKeys(this, keyWindow);
+    this.appendRules = new AppendRules(this);
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
@@ -419,7 +387,7 @@ final class PartitionLog {
     segmentState = recovered;
     audiences = manifest.state().audiences().and(recovered.audiences()).and(imported);
     if (!isResuming) {
-      snapshotSequenceNr = 0;
+      snapshots.latestIs(0);
     }
     isResuming = false;
     Segment open = manifest.state().openSegment();
@@ -729,13 +697,9 @@ final class PartitionLog {
 
   /** Saves a snapshot before passivation, if restarting would otherwise replay many events. */
   void shortenRecovery() {
-    if (writer != null && hasLongReplay() && !isFrozen()) {
+    if (writer != null && snapshots.hasLongReplay(segmentState) && !isFrozen()) {
       when(saveSnapshot(), (done, failure) -> {});
     }
-  }
-
-  private boolean hasLongReplay() {
-    return segmentState.lastSequenceNr() - snapshotSequenceNr >= EVENTS_PER_SNAPSHOT;
   }
 
   /**
@@ -746,14 +710,14 @@ final class PartitionLog {
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
         keys.evictedTo(),
-        snapshotSequenceNr,
-        isOpenSegmentOurs && (writer != null || !hasLongReplay()));
+        snapshots.sequenceNr(),
+        isOpenSegmentOurs && (writer != null || !snapshots.hasLongReplay(segmentState)));
   }
 
   /** Restores the state of a passivated partition. Call it before the log is recovered. */
   void resume(IdlePartition.Writes before) {
     keys.resume(before.keysFrom());
-    snapshotSequenceNr = before.snapshotSequenceNr();
+    snapshots.latestIs(before.snapshotSequenceNr());
     isOpenSegmentOurs = before.isOpenSegmentOurs();
     isResuming = true;
   }
@@ -772,44 +736,8 @@ final class PartitionLog {
     return isDown && isUnreadable;
   }
 
-  /** Why the store rejects this append, or null. */
-  String rejection(PartitionProtocol.Append append) {
-    if (isUnavailable()) {
-      return UNREADABLE;
-    } else if (isOpenSegmentMissing) {
-      return missingRejection();
-    }
-    String full = isEphemeral ? null : reserve.rejection(key);
-    boolean fits = full == null || reserve.hasRoomForProgress(key, append, append.sizeBytes());
-    String rejection = fits ? sizeRejection(append) : full;
-    Optional<DedupKey> once = append.metadata().key();
-    return rejection == null && once.isPresent() ? keys.rejection(once.get()) : rejection;
-  }
-
   String missingRejection() {
     return "partition " + id + ": " + auditor.describe(manifest.state().openSegment());
-  }
-
-  /** Why this append is too large for a single write to the store, or null. */
-  private String sizeRejection(PartitionProtocol.Append append) {
-    if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
-      return null;
-    }
-    long bytes =
-        MessagesAppended.bytesMax(
-            append.count(), append.bodyBytes(), append.deferrals(), append.metadata().headers());
-    int limit = eventBytesMax();
-    if (bytes <= limit) {
-      return null;
-    }
-    String rejection =
-        "this publish is %d bytes, but the store accepts at most %d in one write"
-            .formatted(bytes, limit);
-    String ending = TOO_LARGE_LOG.suffix(NodeClock.monotonicNanos());
-    if (ending != null) {
-      context.getLog().warn("partition {}: rejecting messages: {}{}", id, rejection, ending);
-    }
-    return rejection;
   }
 
   /**
@@ -863,14 +791,14 @@ final class PartitionLog {
     MessageBatch batch = writing;
     writing = null;
     segmentState = state;
-    if (writer != null && (state.needsSnapshot(batch) || (isShared && takesExtraSnapshot()))) {
+    if (writer != null
+        && (state.needsSnapshot(batch)
+            || (isShared && snapshots.takesTurn(lastSequenceNr, state.keys().size())))) {
       var unused = saveSnapshot();
     }
     tail = batch.endOffset();
     audiences = audiences.with(batch);
-    if (batch.deferrals().size() > 0) {
-      noteDeferrals(batch);
-    }
+    deferrals.add(batch);
     if (isEphemeral || !isHeld) {
       cache.add(batch);
       cachedSinceHousekeeping = true;
@@ -881,19 +809,8 @@ final class PartitionLog {
     return batch;
   }
 
-  private boolean takesExtraSnapshot() {
-    long events = lastSequenceNr - snapshotSequenceNr;
-    if (events < EVENTS_PER_SNAPSHOT + segmentState.keys().size() / KEYS_PER_EVENT) {
-      return false;
-    }
-    long now = NodeClock.monotonicNanos();
-    long next = NEXT_SNAPSHOT_NANOS.get().get();
-    return now - next >= 0
-        && NEXT_SNAPSHOT_NANOS.get().compareAndSet(next, now + SNAPSHOT_PAUSE_NANOS);
-  }
-
   private CompletableFuture<Done> saveSnapshot() {
-    snapshotSequenceNr = lastSequenceNr;
+    snapshots.latestIs(lastSequenceNr);
     String segment = segmentId;
     return writer
         .saveSnapshot(segment, lastSequenceNr, segmentState)
@@ -904,19 +821,9 @@ final class PartitionLog {
             });
   }
 
-  private void noteDeferrals(MessageBatch batch) {
-    if (batch.metadata().audience().isEmpty()) {
-      deferrals.add(batch.deferrals(), NodeClock.millis());
-      long delay = batch.deferrals().latestDueMillis() - batch.publishedMillis();
-      longestDelayMillis = Math.max(longestDelayMillis, delay);
-    }
-  }
-
   /** The deferred messages that were published since the partition was started. */
   List<DeferredSpan> deferrals() {
-    long now = NodeClock.millis();
-    long latest = now + Limits.plausibleDelayMillis(longestDelayMillis);
-    return deferrals.spans(0, now).stream().filter(span -> span.lastDueMillis() <= latest).toList();
+    return deferrals.spans();
   }
 
   /**
@@ -1074,7 +981,7 @@ final class PartitionLog {
 
   /** Drops what has expired from memory, and clears the cache of an idle partition. */
   void housekeep() {
-    forgetDeferrals();
+    deferrals.forget(isEphemeral ? cachedFrom() : 0);
     audiences = audiences.from(isEphemeral ? cachedFrom() : oldestOffset);
     keys.housekeep(!isFrozen());
     if (isEphemeral || isDown || isFrozen()) {
@@ -1088,11 +995,6 @@ final class PartitionLog {
       cache.clear();
     }
     cachedSinceHousekeeping = false;
-  }
-
-  /** Stops tracking deferred messages that are due, or that an ephemeral topic has dropped. */
-  private void forgetDeferrals() {
-    deferrals.discard(isEphemeral ? cachedFrom() : 0, NodeClock.millis());
   }
 
   /** Deletes all data: segments, the given cursors, and finally the manifest that lists them. */
@@ -1109,56 +1011,10 @@ final class PartitionLog {
     }
     List<String> listed = new ArrayList<>(cursors);
     listed.addAll(hasFormat6() ? keys.persistenceIds() : List.of());
-    Stream.concat(manifest.state().segments().stream(), manifest.state().replaced().stream())
-        .forEach(each -> listed.add(id.segmentPersistenceId(each.number())));
-    if (isShared && writer != null && hasSiblings(topic)) {
-      // Write a tombstone (deletion marker), in case the Raft groups of the topic's other
-      // partitions lose the record of this deletion.
-      writeTombstone(() -> cleaner.purge(listed, () -> purgeManifest(true, replyTo)));
-    } else {
-      cleaner.purge(listed, () -> purgeManifest(false, replyTo));
-    }
+    new PartitionPurge(this, writer, replyTo).start(listed, hasSiblings(topic));
   }
 
   private static boolean hasSiblings(TopicState topic) {
     return topic.spec().indexes().length > 1;
-  }
-
-  /** Deletes the manifest. Does not wait for the archive, which may be down, to delete objects. */
-  private void purgeManifest(boolean hasTombstone, ActorRef<Done> replyTo) {
-    List<String> own = List.of(id.manifestPersistenceId());
-    Runnable reply = () -> replyTo.tell(Done.getInstance());
-    boolean mayHaveObjects =
-        shared.archive().isConfigured()
-            ? manifest.state().everSealedBytes() > 0
-            : manifest.state().segments().stream().anyMatch(Segment::isArchived);
-    if (writer == null || !mayHaveObjects) {
-      cleaner.purge(own, reply);
-    } else if (!hasTombstone) {
-      writeTombstone(() -> purgeManifest(true, replyTo));
-    } else {
-      untilStored(
-          writer::sync, // make the tombstone durable before deleting archived objects
-          () -> {
-            var unused = Tombstones.deleteObjects(shared.archive(), id); // retried periodically
-            cleaner.purge(own, reply);
-          });
-    }
-  }
-
-  private void writeTombstone(Runnable next) {
-    untilStored(() -> Tombstones.write(id, writer, shared.purge()), next);
-  }
-
-  private void untilStored(Supplier<CompletionStage<Done>> step, Runnable next) {
-    when(
-        step.get(),
-        (done, failure) -> {
-          if (failure == null) {
-            next.run();
-          } else {
-            cleaner.retry(id.tombstonePersistenceId(), failure, () -> untilStored(step, next));
-          }
-        });
   }
 }
