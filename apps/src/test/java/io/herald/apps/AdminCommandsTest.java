@@ -733,7 +733,7 @@ class AdminCommandsTest {
   @Test
   void clientsThatGiveUpAreReported() throws Exception {
     String warning =
-        "Consumers of lossy/c may have given up on 1 message at their own attempt limit.";
+        "Consumers of lossy/c may have abandoned 1 message at their own attempt limit.";
     try (NsqConnection consumer = NsqConnection.open(node.tcp().socketAddress())) {
       consumer.identify("{\"user_agent\":\"go-nsq/1.1.0\"}");
       consumer.sub("lossy", "c");

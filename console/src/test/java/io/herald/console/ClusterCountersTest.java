@@ -275,7 +275,7 @@ class ClusterCountersTest {
     channel.counts().set(Count.GAVE_UP_AT, Instant.now().getEpochSecond() * 1_000_000_000);
     NodeCounters node = node(topic("orders", 5, channel));
     assertThat(concerns(node).path()).isEqualTo("topics/orders/ch?tab=dead");
-    assertThat(concerns(node).text()).contains("given up on 2 messages", "dead-letters orders ch");
+    assertThat(concerns(node).text()).contains("abandoned 2 messages", "dead-letters orders ch");
     assertThat(
             alerts(
                 snapshot(Map.of(ONE, new Observation(node, node, 0))),

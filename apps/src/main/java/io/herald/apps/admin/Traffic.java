@@ -68,7 +68,7 @@ final class Traffic {
    *
    * @param inRate messages received per second
    * @param outRate messages finished per second
-   * @param gaveUp messages that clients may have given up on at their own attempt limit
+   * @param gaveUp messages that clients may have abandoned at their own attempt limit
    * @param orderBy what the channel is ordered by; empty if it is not ordered
    */
   record Channel(

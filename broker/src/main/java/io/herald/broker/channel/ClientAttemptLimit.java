@@ -5,9 +5,9 @@ import static io.herald.broker.delivery.Limits.CLIENT_ATTEMPTS;
 import io.herald.protocol.message.Headers;
 
 /**
- * Decides whether a FIN may mean that a client has given up. Past its own attempt limit, a client
- * library such as go-nsq or pynsq finishes a message without calling the handler. That FIN looks
- * like any other, and no client announces its limit.
+ * Decides whether a FIN may mean that a client has abandoned the message. Past its own attempt
+ * limit, a client library such as go-nsq or pynsq finishes a message without calling the handler.
+ * That FIN looks like any other, and no client announces its limit.
  */
 final class ClientAttemptLimit {
   private ClientAttemptLimit() {}

@@ -15,8 +15,8 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 
 /**
- * Counts and logs the FINs with which a client may have given up ({@link ClientAttemptLimit}). Runs
- * in its {@link Channel}.
+ * Counts and logs the FINs with which a client may have abandoned a message ({@link
+ * ClientAttemptLimit}). Runs in its {@link Channel}.
  */
 final class GiveUps {
   /** What has become of such a message. */
@@ -70,7 +70,7 @@ final class GiveUps {
         .log()
         .warn(
             "{}: the client \"{}\" at {} finished message {} after many attempts, and may have"
-                + " given up without processing it. {}{}",
+                + " abandoned it unprocessed. {}{}",
             spec,
             Printable.of(client.identity().userAgent(), TEXT_LENGTH_MAX),
             client.remoteAddress(),

@@ -32,7 +32,7 @@ final class Settlements {
   interface Listener {
     void finished(long offset);
 
-    /** A client may have given up on this message; see {@link ClientAttemptLimit}. */
+    /** A client may have abandoned this message; see {@link ClientAttemptLimit}. */
     void gaveUp(long offset, Subscriber consumer, GiveUps.Fate fate);
 
     /** A REQ was rejected, because too many messages are deferred. */
@@ -179,15 +179,15 @@ final class Settlements {
   }
 
   private GiveUps.Fate giveUp(Outbox outbox, long offset, long now) {
-    if (isEphemeral && !hasDeadLetterSettings) { // nobody would redrive its dead letters
+    if (isEphemeral && !hasDeadLetterSettings) { // it promises no delivery
       ledger.finish(outbox.id, offset);
       ledger.gaveUp(offset, now);
       return GiveUps.Fate.FINISHED;
     } else if (isDenied(outbox.consumer.isDeadLetterDenied())) {
-      ledger.retryGivenUp(offset, now + DENIED_DELAY_MILLIS);
+      ledger.retryAbandoned(offset, now + DENIED_DELAY_MILLIS);
       return GiveUps.Fate.RETRIED;
     }
-    ledger.deadLetterGivenUp(offset);
+    ledger.deadLetterAbandoned(offset);
     return GiveUps.Fate.DEAD_LETTERED;
   }
 

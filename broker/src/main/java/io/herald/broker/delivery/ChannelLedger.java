@@ -666,16 +666,16 @@ public final class ChannelLedger {
     return window.finish(consumer, offset);
   }
 
-  /** Dead-letters an in-flight message whose FIN may mean that the client has given up. */
-  public void deadLetterGivenUp(long offset) {
+  /** Dead-letters an in-flight message that its client may have abandoned with a FIN. */
+  public void deadLetterAbandoned(long offset) {
     window.giveUp(offset);
     int slot = messages.find(offset);
     deadLetters.add(
         offset, messages.slots(slot), UnfinishedMessages.index(slot), DeadLetterReason.GAVE_UP);
   }
 
-  /** Like {@link #deadLetterGivenUp}, but the message starts again at attempt 1. */
-  public void retryGivenUp(long offset, long dueMillis) {
+  /** Like {@link #deadLetterAbandoned}, but the message starts again at attempt 1. */
+  public void retryAbandoned(long offset, long dueMillis) {
     window.giveUp(offset);
     redeliveries.deferAsNew(offset, dueMillis);
   }

@@ -6,7 +6,7 @@ public enum DeadLetterReason {
   REQUEUED("requeued"),
   LEFT("consumer left"),
   /** The consumer finished the message, but may have reached its own attempt limit. */
-  GAVE_UP("client may have given up"),
+  GAVE_UP("client attempt limit"),
   /** The node stopped, or the attempt limit was set after the message had already reached it. */
   NOT_FINISHED("not finished");
 

@@ -4,7 +4,6 @@ import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -29,14 +28,17 @@ public final class DedupTable {
   private static final int SLOTS_MIN = 16;
   private static final int[] NO_SLOTS = {};
 
-  /** Publishers must not be able to choose keys that collide in the index. */
-  private final long multiplier = ThreadLocalRandom.current().nextLong() | 1;
-
+  private final long multiplier;
   private List<long[]> pages = new ArrayList<>(0); // null before the page of "head"
   private int head; // the position of the oldest entry
   private int end;
   private int[] slots = NO_SLOTS; // a position plus one; 0 = free
   private int usedSlots;
+
+  /** The seed must be random, so that publishers cannot choose keys that collide in the index. */
+  DedupTable(long seed) {
+    multiplier = seed | 1;
+  }
 
   public int size() {
     return end - head;

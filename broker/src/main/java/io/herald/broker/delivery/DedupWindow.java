@@ -25,13 +25,13 @@ public final class DedupWindow {
   private final IntSupplier automaticMax; // at least 1
   private final LongPredicate mayExpire;
   private final BooleanSupplier canStoreAll;
-  private final DedupTable chosen = new DedupTable();
-  private final DedupTable automatic = new DedupTable();
+  private final DedupTable chosen;
+  private final DedupTable automatic;
   private long movedTo;
 
   /** {@code mayExpire} prevents keys from expiring after a recent clock jump. */
   public DedupWindow(long windowMillis, int automaticMax, LongPredicate mayExpire) {
-    this(() -> windowMillis, () -> automaticMax, mayExpire, () -> true);
+    this(() -> windowMillis, () -> automaticMax, mayExpire, () -> true, 0x9E3779B97F4A7C15L);
   }
 
   /**
@@ -42,7 +42,10 @@ public final class DedupWindow {
       LongSupplier windowMillis,
       IntSupplier automaticMax,
       LongPredicate mayExpire,
-      BooleanSupplier canStoreAll) {
+      BooleanSupplier canStoreAll,
+      long randomSeed) {
+    chosen = new DedupTable(randomSeed);
+    automatic = new DedupTable(randomSeed);
     this.configuredMillis = windowMillis;
     this.automaticMax = automaticMax;
     this.mayExpire = mayExpire;

@@ -33,7 +33,7 @@ public enum Count {
   DEAD_LETTERED("dead_lettered_count"),
   /** Messages that expired before delivery. Counts from the channel's creation. */
   EXPIRED("expired_count"),
-  /** FINs with which a client library may have given up at its own attempt limit. */
+  /** FINs with which a client library may have abandoned a message at its own attempt limit. */
   GAVE_UP("gave_up_count"),
   /** When {@link #GAVE_UP} last increased, in nanoseconds since the epoch; 0 = never. */
   GAVE_UP_AT("gave_up_timestamp"),

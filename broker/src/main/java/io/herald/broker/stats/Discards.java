@@ -16,7 +16,7 @@ public final class Discards {
   public enum Reason {
     /** Its bytes are corrupt or missing. */
     LOST,
-    /** A client of an ephemeral channel may have given up on it; see {@link Count#GAVE_UP}. */
+    /** A client of an ephemeral channel may have abandoned it; see {@link Count#GAVE_UP}. */
     GAVE_UP,
     DEAD_LETTERED,
     EXPIRED,

@@ -127,7 +127,7 @@ class SettlementsTest {
   }
 
   @Test
-  void withoutPermissionAMessageThatWasGivenUpStartsAgain() {
+  void withoutPermissionAMessageThatWasAbandonedStartsAgain() {
     deliverOne(true);
     requeueUntil(6);
     assertThat(apply(Settlement.FINISH, 0)).isEmpty();

@@ -266,7 +266,7 @@ class ChannelLedgerModelTest {
         .append(" by ")
         .append(consumer);
     if (dice == 0 && model.isInFlight(consumer, offset)) {
-      ledger.deadLetterGivenUp(offset);
+      ledger.deadLetterAbandoned(offset);
       model.giveUp(offset);
     } else if (dice < 70) {
       boolean isFinished = model.finish(consumer, offset);

@@ -29,7 +29,7 @@ public record ChannelWarning(
 
   /** What a warning is about. */
   public enum Kind {
-    /** Clients may have given up on messages at their own attempt limit. */
+    /** Clients may have abandoned messages at their own attempt limit. */
     GAVE_UP,
     /** The topic was full. */
     DROPPED,
@@ -102,9 +102,9 @@ public record ChannelWarning(
     return Instant.ofEpochSecond(0, state.value(count));
   }
 
-  /** Says that clients may have given up on messages, and where those are. */
+  /** Says that clients may have abandoned messages, and where those are. */
   public static String gaveUp(String topic, String channel, long count) {
-    return ("Consumers of %1$s/%2$s may have given up on %3$s at their own attempt limit. List the"
+    return ("Consumers of %1$s/%2$s may have abandoned %3$s at their own attempt limit. List the"
             + " dead letters with: herald dead-letters %1$s %2$s")
         .formatted(topic, channel, count(count, "message"));
   }

@@ -157,7 +157,7 @@ public final class MetricsPage implements Iterator<byte[]> {
         EXPIRED),
     counter(
         "herald_channel_gave_up_messages",
-        "Messages on which a client may have given up at its own attempt limit.",
+        "Messages that a client may have abandoned at its own attempt limit.",
         GAVE_UP),
     counter(
         "herald_channel_dropped_messages",

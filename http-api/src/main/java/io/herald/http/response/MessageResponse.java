@@ -248,7 +248,7 @@ public record MessageResponse(
     private static String explain(String state) {
       return switch (state) {
         case "gave_up" ->
-            "The client may have given up on it, and an ephemeral channel keeps no dead letter.";
+            "The client may have abandoned it, and an ephemeral channel keeps no dead letter.";
         case "canceled" -> "It was canceled while it was deferred.";
         case "filtered" -> "No consumer's filter or sample rate selected it.";
         case "emptied" -> "It was discarded unfinished when the channel was emptied.";

@@ -618,7 +618,7 @@ nsqd:
     description: The filters `id` and `reason` require `state=dead`. A filtered page can be empty although more follow.
     query:
       <<: *channel
-      state?: enum(ready,inflight,deferred,waiting_for_key,blocked,dead,gave_up)=ready The messages to list; `ready` includes `waiting_for_key` and `blocked`, and `gave_up` lists the latest ones on which clients may have given up, since the partition was last loaded.
+      state?: enum(ready,inflight,deferred,waiting_for_key,blocked,dead,gave_up)=ready The messages to list; `ready` includes `waiting_for_key` and `blocked`, and `gave_up` lists the latest ones that clients may have abandoned, since the partition was last loaded.
       limit?: 1..1000=10 The maximum number of messages.
       skip?: string The `next` field of the previous page.
       <<: [*body, *deadLetters, *content]
@@ -1535,7 +1535,7 @@ schemas:
       global_msg_count?: int64
       requeue_count: int64
       timeout_count: int64
-      gave_up_count: int64 Messages on which a client may have given up at its own attempt limit. They become dead letters.
+      gave_up_count: int64 Messages that a client may have abandoned at its own attempt limit. They become dead letters.
       gave_up_timestamp?: int64 When that last happened, in nanoseconds since 1970.
       client_count: integer
       clients: ClientStats[]|null Null with `include_clients=false`.

@@ -263,7 +263,7 @@ abstract class DeadLetterScenario extends ClientScenario {
       stock.sub(topic, "c");
       stock.rdy(1);
       finishAt(5, stock);
-      String givenUp = finishAt(6, stock);
+      String abandoned = finishAt(6, stock);
       finishAt(7, stock); // shows that the limit is not the default
       finishAt(6, stock);
       awaitChannel("c", "/finish_count", 3);
@@ -271,9 +271,9 @@ abstract class DeadLetterScenario extends ClientScenario {
           .isOne();
       String peek = "/channel/peek?channel=c&topic=" + topic + "&state=";
       assertThat(broker.http().get(peek + "gave_up").json().findValuesAsText("id"))
-          .containsExactly(givenUp);
+          .containsExactly(abandoned);
       assertThat(broker.http().get(peek + "dead").json().toString())
-          .contains(givenUp, "client may have given up");
+          .contains(abandoned, "client attempt limit");
     }
   }
 
