@@ -17,7 +17,7 @@ import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 
-/** The encoding of small records that nodes exchange, or keep in files of their own. */
+/** The encoding of small records that nodes exchange, or keep in separate files. */
 public final class Json {
   private static final ObjectMapper MAPPER =
       JsonMapper.builder()
