@@ -5,6 +5,7 @@ import io.herald.multijvm.harness.StartsCluster;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The reference model against two nodes with the Cassandra store. */
@@ -18,5 +19,18 @@ class ModelOnCassandraTest extends ModelSuite {
 
   ModelOnCassandraTest() {
     super(Store.CASSANDRA, CASSANDRA::node, Duration.ofMinutes(20), SEEDS);
+  }
+
+  @Test
+  void aKeyBlockAndATailedBacklogSurviveAFailover() throws Exception {
+    assertPasses(
+        """
+        MPUB a count=3 once=true key=k1
+        PUB a batches=1200 pipelined=true once=true key=k1
+        SUB a
+        wait millis=500
+        crash
+        republish a
+        """);
   }
 }

@@ -138,7 +138,10 @@ class BackupTest {
     }
   }
 
-  /** Reports each call that waits for other replicas, which precedes each step that pins logs. */
+  /** The calls before it are for the sealed segments and the cursors. */
+  private static final int BEFORE_MESSAGES = 3;
+
+  /** Reports each call that waits for other replicas, which precedes each step that reads logs. */
   private static BackupSource observed(BackedUpStore store, IntConsumer step, List<Boolean> holds) {
     var replica =
         new LocalBackupPart.Replica() {
@@ -177,7 +180,7 @@ class BackupTest {
 
       IntConsumer finishAndRemove =
           step -> {
-            if (step == 2) {
+            if (step == BEFORE_MESSAGES) {
               store.append(partition.cursor(), new byte[1]);
               partition.removeOldest();
             }
