@@ -200,7 +200,7 @@ final class Delivery {
     bytesPerSecond.set((double) settings.rateLimitBytes());
     isSkipping = settings.skip();
     envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
-    settlements.configure(name, settings);
+    settlements.configure(topic, name, settings);
   }
 
   boolean isSkipping() {

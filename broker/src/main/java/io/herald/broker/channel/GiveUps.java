@@ -24,11 +24,12 @@ final class GiveUps {
     DEAD_LETTERED(
         "It is kept as a dead letter until you redrive or discard it; see"
             + " \"herald dead-letters %1$s %2$s\""),
+    BLOCKED("It blocks its key until you run \"herald channel unblock %1$s %2$s\""),
     RETRIED(
         "It is delivered again as attempt 1, because the client may not publish to the dead-letter"
             + " topic. To get dead letters instead, run"
             + " \"herald channel config %1$s %2$s max-attempts=5\""),
-    FINISHED("It is not kept, because the channel is ephemeral");
+    FINISHED("It is not kept, because its topic or channel is ephemeral");
 
     private final String explanation;
 

@@ -14,6 +14,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.config.ChannelSettings;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -54,12 +55,14 @@ final class Settlements {
     this.listener = listener;
   }
 
-  void configure(ChannelName name, ChannelSettings settings) {
+  void configure(TopicName topic, ChannelName name, ChannelSettings settings) {
     hasDeadLetterSettings =
         settings.maxAttempts().orElse(0) > 0 || !settings.deadLetterTopic().isEmpty();
-    isEphemeral = name.isEphemeral();
+    isEphemeral = topic.isEphemeral() || name.isEphemeral();
     failuresMax =
-        isEphemeral || settings.maxAttempts().isPresent() ? NO_LIMIT : ChannelSettings.FAILURES_MAX;
+        name.isEphemeral() || settings.maxAttempts().isPresent()
+            ? NO_LIMIT
+            : ChannelSettings.FAILURES_MAX;
   }
 
   /** Whether to deny dead-lettering. A channel with dead-letter settings requires no permission. */
@@ -188,7 +191,9 @@ final class Settlements {
       return GiveUps.Fate.RETRIED;
     }
     ledger.deadLetterAbandoned(offset);
-    return GiveUps.Fate.DEAD_LETTERED;
+    return ledger.deadLetters().isBlocked(offset)
+        ? GiveUps.Fate.BLOCKED
+        : GiveUps.Fate.DEAD_LETTERED;
   }
 
   private void onRequeue(

@@ -241,8 +241,7 @@ public final class ChannelLedger {
    */
   public void isolateSuspects(boolean hasUnread, long nowMillis) {
     if (isolation.reservation() != Isolation.NONE || isolation.waitingCount() > 0) {
-      boolean isNewWaiting = hasUnread && !order.stopsReading();
-      isolation.revise(nowMillis, isPaused(), isNewWaiting || redeliveries.isOtherQueued());
+      isolation.revise(nowMillis, isPaused(), hasUnread && !order.stopsReading());
     }
   }
 

@@ -54,6 +54,7 @@ final class Dispatcher {
     final long msgTimeoutMillis;
     final int sampleRate; // percent; 0 = no sampling
     final Ring ring;
+    final Silence silence = new Silence();
 
     SlowConsumers.Client client;
     int filter; // filter number; 0 = none

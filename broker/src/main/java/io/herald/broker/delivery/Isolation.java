@@ -1,11 +1,13 @@
 package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 
 /**
  * Retries suspects ({@link Strikes}) one at a time, so that a message that crashes its consumer
@@ -18,14 +20,18 @@ import java.util.function.Predicate;
  *   reserved ──confirmed, nothing in flight──► fetching ──► in flight ──► next suspect, or released
  * </pre>
  *
- * <p>After an outage, thousands of messages can be suspects. So that they cannot occupy a consumer
- * for hours, most are cleared after {@link #TURN_MILLIS}, and other messages then get a turn.
+ * <p>A reservation costs throughput, so other messages get as much time as the suspects have taken.
+ * Suspects that have attempts to spare are cleared if isolating them takes too long.
  */
 public final class Isolation {
   /** The reservation number that stands for none. */
   public static final long NONE = 0;
 
-  static final long TURN_MILLIS = Duration.ofMinutes(5).toMillis();
+  /** Suspects are cleared after this much time. After an outage, there can be thousands. */
+  static final long TOTAL_MILLIS = Duration.ofMinutes(5).toMillis();
+
+  /** After this much time, other messages get their turn once the current suspect has ended. */
+  static final long TURN_MILLIS = 1000;
 
   static final long DRAIN_MILLIS = 1000;
 
@@ -47,10 +53,12 @@ public final class Isolation {
   private boolean hasSuspect; // whether the reserved consumer's in-flight message is a suspect
   private long fetched = NO_OFFSET;
   private long revisedMillis;
-  private long usedMillis; // time with a suspect in flight in this turn
+  private long totalMillis; // with a reservation, since no suspect was waiting
+  private long turnMillis; // the same, since other messages last had a turn
   private long othersFirstUntilMillis;
-  private long
-      drainedByMillis; // when to stop waiting for the reserved consumer, if another is idle
+  private long othersFirstUntilCount; // of first deliveries
+  private long replaceAtMillis; // if the reserved consumer has not drained, and another is idle
+  private long clearAtMillis; // if it has not drained even then, because it has a long job
   private int replacements; // since the last delivery
 
   Isolation(UnfinishedMessages messages, Redeliveries redeliveries, Dispatcher dispatcher) {
@@ -80,28 +88,55 @@ public final class Isolation {
   }
 
   /** Reserves, replaces or releases a consumer. */
-  void revise(long now, boolean isPaused, boolean areOthersWaiting) {
-    usedMillis += hasSuspect ? Math.max(0, now - revisedMillis) : 0;
+  void revise(long now, boolean isPaused, boolean isNewWaiting) {
+    long elapsed = reserved == null ? 0 : Math.max(0, now - revisedMillis);
+    totalMillis += elapsed;
+    turnMillis += elapsed;
     revisedMillis = now;
     if ((hasSuspect && reserved.inFlight > 0) || isFetching()) {
       return;
     }
     boolean hasJustFailed = hasSuspect && reserved.client.hasFailed();
-    hasSuspect = false;
-    if (usedMillis >= TURN_MILLIS) {
+    deliveryEnded();
+    if (totalMillis >= TOTAL_MILLIS || (reserved != null && now >= clearAtMillis)) {
       redeliveries.clearSuspects();
-      othersFirstUntilMillis = now + TURN_MILLIS;
+      totalMillis = 0;
+      clearAtMillis = Long.MAX_VALUE;
     }
     if (waitingCount() == 0) {
-      usedMillis = 0;
+      totalMillis = 0;
       reserve(null);
-    } else if (isPaused || (areOthersWaiting && now < othersFirstUntilMillis)) {
+    } else if (isPaused || mustYield(now, isNewWaiting)) {
       reserve(null);
     } else if (reserved == null || hasJustFailed || !isEligible(reserved)) {
       reserve(best(any -> true));
-    } else if (now >= drainedByMillis && !isReady()) {
+    } else if (now >= replaceAtMillis && !isReady()) {
       replaceIfAnotherIsIdle();
     }
+    othersFirstUntilCount = reserved == null ? othersFirstUntilCount : 0; // a drain is not undone
+  }
+
+  private void deliveryEnded() {
+    if (!hasSuspect) {
+      return;
+    }
+    hasSuspect = false;
+    if (messages.state(messages.find(reserved.silence.suspect)) != FINISHED) {
+      // As after any failed redelivery, other messages go first, so that a backoff can end.
+      othersFirstUntilCount = redeliveries.firstDeliveries() + Redeliveries.OTHERS_PER_FAILURE;
+    }
+    reserved.silence.ended(reserved.client.isSilent(), reserved.msgTimeoutMillis, revisedMillis);
+    if (turnMillis >= TURN_MILLIS) {
+      othersFirstUntilMillis = revisedMillis + turnMillis;
+      turnMillis = 0;
+    }
+  }
+
+  private boolean mustYield(long now, boolean isNewWaiting) {
+    boolean isFirstWaiting = redeliveries.isFirstDeliveryWaiting(isNewWaiting);
+    return (isFirstWaiting && redeliveries.firstDeliveries() < othersFirstUntilCount)
+        || (now < othersFirstUntilMillis
+            && (isFirstWaiting || redeliveries.isOrdinaryRetryWaiting()));
   }
 
   /**
@@ -130,7 +165,15 @@ public final class Isolation {
 
   private boolean isEligible(ConsumerShare consumer) {
     return (consumer.readyCount > 0 || consumer.isReadyElsewhere)
-        && redeliveries.suspects.isAny(consumer.filter);
+        && redeliveries.suspects.isAny(consumer.filter)
+        && !mayBeHung(consumer, redeliveries.suspects.peek(consumer.filter));
+  }
+
+  /** Whether an earlier message may still block a consumer, and would cost this last attempt. */
+  private boolean mayBeHung(ConsumerShare consumer, long offset) {
+    return consumer.client.isSilent()
+        && consumer.silence.spares(offset, revisedMillis)
+        && redeliveries.isLastForChannelOrClient(messages.find(offset));
   }
 
   private void reserve(ConsumerShare consumer) {
@@ -143,7 +186,8 @@ public final class Isolation {
     if (consumer != null) {
       dispatcher.reserve(consumer, true);
       number++;
-      drainedByMillis = revisedMillis + (DRAIN_MILLIS << replacements);
+      replaceAtMillis = revisedMillis + (DRAIN_MILLIS << replacements);
+      clearAtMillis = revisedMillis + consumer.msgTimeoutMillis;
     }
     reserved = consumer;
     isConfirmed = false;
@@ -153,6 +197,7 @@ public final class Isolation {
 
   void consumerLeft(ConsumerShare consumer) {
     if (consumer == reserved) {
+      deliveryEnded();
       reserve(null);
     }
   }
@@ -162,8 +207,13 @@ public final class Isolation {
     if (waitingCount() == 0 || hasSuspect || isFetching()) {
       return Long.MAX_VALUE;
     }
-    long next = reserved == null ? othersFirstUntilMillis : drainedByMillis;
-    return next > revisedMillis ? next : Long.MAX_VALUE;
+    LongStream times =
+        reserved != null
+            ? LongStream.of(replaceAtMillis, clearAtMillis)
+            : LongStream.concat(
+                LongStream.of(othersFirstUntilMillis),
+                dispatcher.consumers().stream().mapToLong(each -> each.silence.untilMillis()));
+    return times.filter(time -> time > revisedMillis).min().orElse(Long.MAX_VALUE);
   }
 
   /** Takes the next suspect for fetching, if the reserved consumer can receive it now. */
@@ -190,6 +240,8 @@ public final class Isolation {
       return null;
     }
     hasSuspect = true;
+    reserved.silence.suspect = offset;
+    clearAtMillis = Long.MAX_VALUE;
     replacements = 0;
     dispatcher.delivered(reserved, 1);
     return reserved;

@@ -79,6 +79,7 @@ final class Redeliveries {
   private boolean isClockTrusted;
   private long longestDelayMillis;
   private long othersFirst; // deliveries to make before a failed message is retried
+  private long firstDeliveries;
   private long readMillis; // publish time of the last batch read from the log
   private boolean isTurnOfNew; // with filters, new messages and redeliveries take turns
   private boolean newStuck; // new messages are waiting, but do not use the free capacity
@@ -253,21 +254,34 @@ final class Redeliveries {
     return fetching(suspects.take(1, each -> each == filter ? 1 : 0));
   }
 
-  /** Queues the suspects again. Those that are not at risk become ordinary failed messages. */
+  /** Makes the suspects that are not at risk ordinary failed messages. */
   void clearSuspects() {
-    suspects.moveTo(failed.queue);
-    for (long offset : failed.queue.first(failed.queue.size())) {
-      int slot = messages.find(offset);
-      if (!Strikes.isAtRisk(messages.strikes(slot), messages.attempts(slot), isLastAttempt(slot))) {
-        messages.strikes(slot, Strikes.NONE);
+    int queuedBefore = failed.queue.size();
+    for (long offset : suspects.first(suspects.size())) {
+      if (!isAtRisk(messages.find(offset)) && suspects.remove(offset)) {
+        failed.queue.addLast(offset);
       }
+    }
+    if (failed.queue.size() == queuedBefore) {
+      return;
+    }
+    for (long offset : failed.queue.first(failed.queue.size())) { // also those yet to be set aside
+      int slot = messages.find(offset);
+      messages.strikes(slot, isAtRisk(slot) ? messages.strikes(slot) : Strikes.NONE);
     }
   }
 
-  /** Whether a message that is not a suspect is next in a queue. */
-  boolean isOtherQueued() {
-    return untried.queue.size() > 0
-        || (hasFailed() && !isSuspect(messages.find(failed.queue.peek())));
+  private boolean isAtRisk(int slot) {
+    return Strikes.isAtRisk(messages.strikes(slot), messages.attempts(slot), isLastAttempt(slot));
+  }
+
+  boolean isLastForChannelOrClient(int slot) {
+    return isLastAttempt(slot) || Strikes.isLastForClient(messages.attempts(slot));
+  }
+
+  /** Whether the next failed message is not a suspect. */
+  boolean isOrdinaryRetryWaiting() {
+    return hasFailed() && !isSuspect(messages.find(failed.queue.peek()));
   }
 
   long[] firstWaiting(int max) {
@@ -438,6 +452,17 @@ final class Redeliveries {
 
   private void othersDelivered(int deliveries) {
     othersFirst = Math.max(0, othersFirst - deliveries);
+    firstDeliveries += deliveries;
+  }
+
+  /** Counts the deliveries of messages that have not failed. */
+  long firstDeliveries() {
+    return firstDeliveries;
+  }
+
+  /** Whether a message that has not failed would use free capacity. */
+  boolean isFirstDeliveryWaiting(boolean newWaiting) {
+    return (newWaiting && !newStuck) || hasUntried();
   }
 
   /** Whether queued redeliveries could use consumer capacity that new messages left unused. */

@@ -52,7 +52,7 @@ final class Strikes {
     return (strikes != NONE && isLastAttempt) || (strikes > 0 && isLastForClient(attempts));
   }
 
-  private static boolean isLastForClient(int attempts) {
+  static boolean isLastForClient(int attempts) {
     return attempts + 1 == Limits.CLIENT_ATTEMPTS;
   }
 }

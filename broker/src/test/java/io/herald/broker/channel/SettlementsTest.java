@@ -135,9 +135,10 @@ class SettlementsTest {
     assertThat(ledger.view().at(0).attempts()).isZero();
   }
 
-  @Test
-  void anEphemeralChannelCreatesNoDeadLetterTopic() {
-    settlements.configure(new ChannelName("tail#ephemeral"), ChannelSettings.DEFAULTS);
+  @ParameterizedTest
+  @CsvSource({"orders, tail#ephemeral", "orders#ephemeral, billing"})
+  void nothingEphemeralCreatesADeadLetterTopic(String topic, String channel) {
+    settlements.configure(new TopicName(topic), new ChannelName(channel), ChannelSettings.DEFAULTS);
     deliverOne(false);
     requeueUntil(6);
     apply(Settlement.FINISH, 0);

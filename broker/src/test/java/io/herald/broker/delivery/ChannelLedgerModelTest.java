@@ -300,7 +300,7 @@ class ChannelLedgerModelTest {
     Isolation isolation = ledger.isolation();
     long before = isolation.reservation();
     ledger.isolateSuspects(model.read < model.tail(), model.now);
-    if (isolation.waitingCount() == 0 && !model.suspects.isEmpty()) {
+    if (isolation.waitingCount() < model.suspects.size()) {
       model.clearSuspects();
     }
     model.reserved = isolation.reservation() == Isolation.NONE ? 0 : isolation.consumer();

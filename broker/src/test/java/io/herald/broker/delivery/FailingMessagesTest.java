@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
-import io.herald.testkit.Volume;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
@@ -63,6 +62,7 @@ class FailingMessagesTest {
   private int inFlightMax;
   private int kinds; // number of message kinds, if each consumer wants only one kind
   private long now;
+  private boolean isFetchEnding; // a channel delivers again after each fetch
 
   // Indexed by offset.
   private int[] failures; // how many of its deliveries fail
@@ -153,7 +153,7 @@ class FailingMessagesTest {
       next = client.received.isEmpty() ? next : now;
       next = client.pausedTo > now ? Math.min(next, client.pausedTo) : next;
     }
-    now = Math.max(now + 1, next);
+    now = Math.max(now + 1, isFetchEnding ? now : next);
     while (tail < published.length && published[tail] <= now) {
       tail++;
     }
@@ -164,6 +164,7 @@ class FailingMessagesTest {
       }
       ledger.ready(client.id, client.ready(now));
     }
+    isFetchEnding = false;
     redeliver();
     offer();
     redeliver();
@@ -210,9 +211,13 @@ class FailingMessagesTest {
     boolean areUnread = ledger.readOffset() < tail;
     others = areUnread ? others : 0;
     failedAgain = areUnread ? failedAgain : 0;
+    ledger.isolateSuspects(areUnread, now);
+    ledger.isolation().confirm(ledger.isolation().reservation());
     for (long offset : ledger.takeRedeliveries(256, areUnread, now)) {
+      boolean mayWait = kinds > 1 || ledger.redeliveries.isSuspect(ledger.messages.find(offset));
       Redelivery became = ledger.redeliver(offset, 0, now, this::deliver);
-      assertThat(became).isIn(Redelivery.DELIVERED, kinds > 1 ? Redelivery.PUT_ASIDE : null);
+      assertThat(became).isIn(Redelivery.DELIVERED, mayWait ? Redelivery.PUT_ASIDE : null);
+      isFetchEnding = true;
     }
     if (kinds == 1) { // otherwise each kind has separate backlogs
       noteWaits();

@@ -123,7 +123,61 @@ class IsolationTest extends LedgerFixture {
   }
 
   @Test
-  void slowSuspectsAreClearedAfterATurn() {
+  void afterASuspectHasFailedNewMessagesGoFirst() {
+    crash(2);
+    consumer(1, 200);
+    dispatch(false);
+    ledger.requeue(1, 0, NOW, now);
+    dispatch(true);
+    assertThat(offer(Redeliveries.OTHERS_PER_FAILURE)).isEqualTo(Redeliveries.OTHERS_PER_FAILURE);
+    dispatch(true);
+    assertThat(ledger.capacity()).as("the consumer is reserved again").isZero();
+  }
+
+  @Test
+  void newMessagesGetAsMuchTimeAsTheSuspects() {
+    crash(2);
+    consumer(1, 10);
+    dispatch(false);
+    now += 2000;
+    ledger.finish(1, 0);
+    dispatch(true);
+    assertThat(ledger.capacity()).isEqualTo(10);
+    now += 2000;
+    dispatch(true);
+    assertThat(delivered).containsExactly("1:0 x3", "1:1 x3");
+  }
+
+  @Test
+  void aLongJobStopsItsConsumerForOneTimeoutAtMost() {
+    crash(2);
+    consumer(1, 10);
+    offer(1);
+    dispatch(false);
+    now += TIMEOUT;
+    dispatch(false);
+    assertThat(delivered).containsExactly("1:3+1", "1:0 x3", "1:1 x3", "1:2 x3");
+  }
+
+  @Test
+  void aHungConsumerDoesNotUseUpTheLastAttemptsOfOthers() {
+    ledger.limitAttempts(3);
+    consumer(1, 10);
+    offer(3);
+    timeOut();
+    timeOut();
+    assertThat(delivered).containsExactly("1:0 x3");
+    timeOut();
+    timeOut();
+    assertThat(delivered).isEmpty();
+    assertThat(ledger.nextWakeMillis()).isEqualTo(now + TIMEOUT);
+    ledger.respondedLate(1);
+    dispatch(false);
+    assertThat(delivered).containsExactly("1:1 x3");
+  }
+
+  @Test
+  void slowSuspectsAreClearedAfterAWhile() {
     crash(2);
     finishOneSlowly();
     dispatch(false);
@@ -138,7 +192,7 @@ class IsolationTest extends LedgerFixture {
     finishOneSlowly();
     dispatch(true);
     assertThat(ledger.capacity()).isEqualTo(10);
-    assertThat(ledger.nextWakeMillis()).isEqualTo(now + Isolation.TURN_MILLIS);
+    assertThat(ledger.nextWakeMillis()).isEqualTo(now + Isolation.TOTAL_MILLIS);
     dispatch(false);
     assertThat(delivered).containsExactly("1:0 x3", "1:1 x3");
   }
@@ -146,7 +200,7 @@ class IsolationTest extends LedgerFixture {
   private void finishOneSlowly() {
     consumer(1, 10);
     dispatch(false);
-    now += Isolation.TURN_MILLIS;
+    now += Isolation.TOTAL_MILLIS;
     ledger.finish(1, 0);
   }
 }

@@ -291,12 +291,16 @@ final class NaiveChannel {
   }
 
   void clearSuspects() {
-    requeueSuspects();
-    for (long offset : queue) {
-      Message message = unfinished.get(offset);
-      boolean isAtRisk = isLastAttempt(message) || (message.hasCrashed && message.attempts == 4);
-      message.strikes = isAtRisk ? message.strikes : 0;
-    }
+    suspects.stream().filter(offset -> !isAtRisk(offset)).forEach(queue::addLast);
+    suspects.removeIf(offset -> !isAtRisk(offset));
+    queue.stream()
+        .filter(offset -> !isAtRisk(offset))
+        .forEach(at -> unfinished.get(at).strikes = 0);
+  }
+
+  private boolean isAtRisk(long offset) {
+    Message message = unfinished.get(offset);
+    return isLastAttempt(message) || (message.hasCrashed && message.attempts == 4);
   }
 
   private void checkAlone(Consumer consumer, Message message) {
