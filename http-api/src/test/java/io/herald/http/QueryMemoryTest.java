@@ -2,10 +2,13 @@ package io.herald.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpRequest;
+import akka.http.javadsl.model.RemoteAddress;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Access;
 import io.herald.http.route.RouteTable;
+import java.net.InetAddress;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
@@ -30,7 +33,12 @@ class QueryMemoryTest {
                       new byte[exchange.queryOrEmpty("body").equals("full") ? 5 << 20 : 1]);
                 });
     for (String body : List.of("full", "preview", "full")) {
-      routes.handle(HttpRequest.GET("/peek?topic=t&body=" + body)).toCompletableFuture().join();
+      HttpRequest local =
+          HttpRequest.GET("/peek?topic=t&body=" + body)
+              .addAttribute(
+                  AttributeKeys.remoteAddress,
+                  RemoteAddress.create(InetAddress.getLoopbackAddress()));
+      routes.handle(local).toCompletableFuture().join();
     }
     assertThat(reservedMebibytes).containsExactly(10L, 10L, 20L);
   }

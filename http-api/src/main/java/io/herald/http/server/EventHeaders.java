@@ -16,7 +16,7 @@ public final class EventHeaders {
    * The header in which {@link RequestFraming} repeats the Content-Type of such a request. Akka
    * HTTP normalizes the original and supplies a default, either of which would change the event.
    */
-  static final String EXACT_TYPE = "herald-event-content-type";
+  static final String EXACT_TYPE = "x-herald-event-content-type";
 
   private EventHeaders() {}
 
