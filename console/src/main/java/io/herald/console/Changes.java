@@ -130,7 +130,8 @@ record Changes(
     if (path.equals("topic/empty") && !query.isTrue("channels")) {
       // A node of release 1.0 would empty the channels too. It rejects this parameter instead.
       List<Node> of = nodes.of(query.require("topic", "MISSING_ARG_TOPIC"));
-      return all(of, user, method, target + "&dry_run=false", body);
+      String guard = query.find("dry_run").isPresent() ? "" : "&dry_run=false";
+      return all(of, user, method, target + guard, body);
     }
     return changeTopic(user, method, path, query, body);
   }

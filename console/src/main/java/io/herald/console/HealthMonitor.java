@@ -66,6 +66,7 @@ final class HealthMonitor {
     Instant now = Instant.now();
     if (last.at().isBefore(now.minus(CHECK_EVERY))
         && !user.caller().isLimited()
+        && !user.caller().isGuest() // the nodes would reject the check
         && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
       nodes
           .gather(
