@@ -363,11 +363,11 @@ groups:
       - alert: HeraldMessagesDropped
         expr: |-
           max by (cluster, namespace, service, job, topic, channel, reason) (
-            max_over_time(herald_recently_discarded_messages{job="herald",reason=~"expired|topic_full|ephemeral"}[3m]))
+            max_over_time(herald_recently_discarded_messages{job="herald",reason=~"expired|topic_full|ephemeral|gave_up"}[3m]))
         labels: { severity: warning }
         annotations:
           summary: "{{ or $labels.topic `other topics` }}{{ with $labels.channel }}/{{ . }}{{ end }} is dropping unconsumed messages ({{ $labels.reason }})"
-          description: "Add consumers, or raise the topic's ttl or size limit."
+          description: "Add consumers, or raise the topic's ttl or size limit. For gave_up, use a durable topic and channel."
 
       - alert: HeraldMessagesSkipped
         expr: |-

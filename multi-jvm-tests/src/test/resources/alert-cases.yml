@@ -306,6 +306,11 @@ cases:
       a herald_recently_discarded_messages{topic="orders",channel="billing",reason="ephemeral"}: {0: 1}
 
   - failures:
+      - "Dropped messages: A client gives up on a message of an ephemeral topic or channel"
+    series:
+      a herald_recently_discarded_messages{topic="orders",channel="billing",reason="gave_up"}: {0: 1}
+
+  - failures:
       - "Dropped messages: Consumers sample, or filter with `unwanted=finish`"
     series:
       a herald_recently_discarded_messages{topic="orders",channel="billing",reason="filtered"}: {0: 1}

@@ -163,7 +163,9 @@ class NsqdFlagsTest {
     Map<String, String> shown = shown(flags.toArray(String[]::new));
     samples.forEach(
         (name, value) ->
-            assertThat(shown.getOrDefault(name, value)).as(form, name, value).isEqualTo(value));
+            assertThat(shown.getOrDefault(name, value))
+                .as(form, name, value)
+                .isEqualTo(value.replace("/hook", "/...")));
   }
 
   private Map<String, String> shown(String... flags) throws Exception {

@@ -10,11 +10,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Every setting can be read from every source, into the component of the same name. */
 class EverySourceTest {
+  /** The samples that conflict with the one for {@code --auth}. */
+  private static final Map<String, String> WITHOUT_AUTH =
+      Map.of("admin-open", "true", "admin-token-file", "/etc/herald/admin.token");
+
   private final Map<String, String> samples = Samples.textsByKey();
 
   @TempDir private Path directory;
@@ -22,7 +27,8 @@ class EverySourceTest {
   @Test
   void everyKeyHasASampleThatIsNotItsDefaultAndOneComponent() throws Exception {
     List<String> keys = SettingTable.all().stream().map(Setting::name).toList();
-    assertThat(samples.keySet()).containsExactlyInAnyOrderElementsOf(withoutFiles(keys));
+    assertThat(Stream.concat(samples.keySet().stream(), WITHOUT_AUTH.keySet().stream()))
+        .containsExactlyInAnyOrderElementsOf(withoutFiles(keys));
     assertThat(Samples.values(Settings.defaults()).keySet())
         .containsExactlyInAnyOrderElementsOf(withoutFiles(keys));
     samples.forEach(
@@ -33,6 +39,14 @@ class EverySourceTest {
                 .isNotEqualTo(SettingTable.byName(key).orElseThrow().defaultText());
           }
         });
+  }
+
+  @Test
+  void theKeysOfTheDefaultAccessAreFlags() throws Exception {
+    for (Map.Entry<String, String> each : WITHOUT_AUTH.entrySet()) {
+      List<String> flag = List.of("--" + each);
+      expectSamples(SettingsLoader.load(flag, Map.of()), Map.ofEntries(each), "flag");
+    }
   }
 
   @Test
@@ -153,9 +167,8 @@ class EverySourceTest {
     for (LoadedSettings.Value value : loaded.values()) {
       if (expected.containsKey(value.key())) {
         boolean isSecret = value.key().matches(".*-(password|secret)");
-        assertThat(value.value())
-            .as(value.key())
-            .isEqualTo(isSecret ? "********" : expected.get(value.key()));
+        String shown = expected.get(value.key()).replace("/hook", "/...");
+        assertThat(value.value()).as(value.key()).isEqualTo(isSecret ? "********" : shown);
         assertThat(value.origin().toString()).as(value.key()).startsWith(origin);
       }
     }

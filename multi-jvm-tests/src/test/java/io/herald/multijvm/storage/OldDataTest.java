@@ -73,6 +73,8 @@ class OldDataTest {
    */
   private static final Set<String> ONLY_IN_GOLDEN_FILES =
       Set.of(
+          "BacklogChanged",
+          "KeyBlocksChanged",
           "CursorRewound",
           "MessagesLost",
           "PartitionRestored",
