@@ -177,8 +177,8 @@ public final class DefaultAccess {
             .map(
                 file ->
                     (" needs the admin token, which is in the file %s on the node (or in its"
-                            + " container). Pass it with --token-file, HERALD_TOKEN, a client's"
-                            + " auth_secret or the header Authorization: Bearer TOKEN")
+                            + " container). Pass a copy with --token-file, or its content as a client's"
+                            + " auth_secret or in the header Authorization: Bearer TOKEN")
                         .formatted(file))
             .orElse(" is rejected. Use a Herald node's own port or console, with its admin token");
     String why =

@@ -398,7 +398,7 @@ nsqd:
     query:
       <<: *topic
       channels?: boolean Also discard the messages of all channels.
-      dry_run?: boolean Must be `false`. Herald 1.0, which always empties the channels too, rejects a request that has it.
+      dry_run?: boolean Optional, and must be `false`. It makes Herald 1.0 reject the request instead of emptying the channels too.
   GET /topic/undo:
     id: describeUndo
     tag: Topics
