@@ -231,7 +231,11 @@ class KubernetesTest {
       socket.setSoTimeout(Await.limitMillis());
       socket
           .getOutputStream()
-          .write(("GET /api/topics HTTP/1.1\r\nHost: " + host + "\r\n\r\n").getBytes(UTF_8));
+          .write(
+              ("GET /api/topics HTTP/1.1\r\nHost: "
+                      + host
+                      + "\r\nSec-Fetch-Site: same-origin\r\n\r\n")
+                  .getBytes(UTF_8));
       return new String(socket.getInputStream().readNBytes("HTTP/1.1 200".length()), UTF_8);
     }
   }
