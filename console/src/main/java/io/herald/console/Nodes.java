@@ -810,4 +810,9 @@ final class Nodes {
   private static String cut(String text) {
     return text.length() > ERROR_LENGTH_MAX ? text.substring(0, ERROR_LENGTH_MAX) + "..." : text;
   }
+
+  /** The result of a stage that has completed. */
+  static <T> T result(CompletionStage<T> answer) {
+    return answer.toCompletableFuture().join();
+  }
 }

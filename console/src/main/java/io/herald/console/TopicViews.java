@@ -1,0 +1,399 @@
+package io.herald.console;
+
+import static java.util.concurrent.CompletableFuture.completedFuture;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.stats.Count;
+import io.herald.console.MessageViews.Messages;
+import io.herald.console.MessageViews.Publishers;
+import io.herald.console.Nodes.Gathered;
+import io.herald.console.Nodes.Node;
+import io.herald.console.Nodes.Problem;
+import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.response.HttpError;
+import io.herald.http.response.MemberResponse;
+import io.herald.http.route.QueryParameters;
+import io.herald.http.stats.ChannelSum;
+import io.herald.http.stats.TopicSum;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** The data for the pages about topics and channels. */
+record TopicViews(
+    Nodes nodes,
+    ClusterState state,
+    Graphs graphs,
+    HealthMonitor health,
+    MessageViews messageViews) {
+  private static final int ROWS_MAX = Graphs.TOPICS_MAX;
+  static final int ROWS_DEFAULT = 50;
+  private static final int MESSAGES_MAX = 200;
+
+  private static final Map<String, Comparator<TopicSum>> TOPIC_ORDERS =
+      Map.of(
+          "oldest",
+              Comparator.comparingLong(
+                  topic -> topic.oldestAt() == 0 ? Long.MIN_VALUE : -topic.oldestAt()),
+          "topic", Comparator.comparing(TopicSum::topic),
+          "published", Comparator.comparingDouble(TopicSum::publishedPerSecond),
+          "finished", Comparator.comparingDouble(TopicSum::finishedPerSecond),
+          "waiting", Comparator.comparingLong(TopicSum::waiting),
+          "in_flight", Comparator.comparingLong(TopicSum::inFlight),
+          "deferred", Comparator.comparingLong(TopicSum::deferred),
+          "consumers", Comparator.comparingInt(TopicSum::consumers),
+          "size",
+              Comparator.comparingLong(TopicSum::diskBytes)
+                  .thenComparingLong(TopicSum::storedBytes));
+
+  /**
+   * A page of topics.
+   *
+   * @param unseen the first few topics for which no node reports statistics
+   * @param unseenTotal the total number of such topics
+   */
+  record Topics(
+      int total,
+      List<TopicSum> rows,
+      List<Unseen> unseen,
+      int unseenTotal,
+      MetricsSeries history,
+      List<Problem> problems) {}
+
+  /**
+   * A topic that is known only by name.
+   *
+   * @param nodes the unresponsive nodes that have it; empty if no node has it anymore
+   */
+  private record Unseen(String topic, Set<String> nodes) {}
+
+  private List<Unseen> unseen(ClusterCounters snapshot, ConsoleUser user) {
+    Set<String> seen = snapshot.topics().stream().map(TopicSum::topic).collect(Collectors.toSet());
+    Set<String> silent =
+        snapshot.problems().stream()
+            .filter(each -> !each.hasResponded())
+            .map(Problem::node)
+            .collect(Collectors.toSet());
+    silent.addAll(lost());
+    List<String> listed = nodes.topics();
+    user.memory().take((long) listed.size() * ClusterState.ROW_BYTES);
+    return listed.stream()
+        .filter(topic -> !seen.contains(topic) && user.maySee(topic))
+        .map(topic -> new Unseen(topic, possibleNodes(topic)))
+        .filter(topic -> silent.containsAll(topic.nodes())) // the others are new
+        .filter(
+            topic ->
+                !topic.nodes().isEmpty()
+                    || nodes.haveOwnTopics()) // otherwise it is about to be opened
+        .toList();
+  }
+
+  /**
+   * The nodes that have a topic. If the lookup service lists none, the topic may be on a lost node.
+   */
+  private Set<String> possibleNodes(String topic) {
+    Set<String> known = nodes.namesWith(topic);
+    return known.isEmpty() && nodes.haveOwnTopics() ? lost() : known;
+  }
+
+  private Set<String> lost() {
+    return state.cluster().members().stream()
+        .filter(member -> member.status().equals("lost"))
+        .map(MemberResponse::httpAddress)
+        .collect(Collectors.toSet());
+  }
+
+  CompletionStage<Topics> topics(ConsoleUser user, QueryParameters query) {
+    String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
+    Comparator<TopicSum> order =
+        Optional.ofNullable(TOPIC_ORDERS.get(query.find("sort").orElse("topic")))
+            .orElseThrow(() -> HttpError.invalid("sort: must be one of " + TOPIC_ORDERS.keySet()));
+    Comparator<TopicSum> asked = query.isTrue("descending") ? order.reversed() : order;
+    long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
+    long limit = query.number("limit", 1, ROWS_MAX, ROWS_DEFAULT);
+    return state
+        .snapshot(user)
+        .thenCompose(
+            snapshot -> {
+              List<TopicSum> all = new ArrayList<>(snapshot.topics()); // sorted by name
+              if (!filter.isEmpty()) {
+                all.removeIf(row -> !row.topic().toLowerCase(Locale.ROOT).contains(filter));
+              }
+              all.sort(asked);
+              List<TopicSum> rows = all.stream().skip(offset).limit(limit).toList();
+              List<Unseen> unseen =
+                  unseen(snapshot, user).stream()
+                      .filter(each -> each.topic().toLowerCase(Locale.ROOT).contains(filter))
+                      .toList();
+              return graphs
+                  .ofTopics(Optional.empty(), rows, user, query)
+                  .thenApply(
+                      hour ->
+                          new Topics(
+                              all.size(),
+                              rows,
+                              unseen.stream().limit(ROWS_MAX).toList(),
+                              unseen.size(),
+                              hour,
+                              snapshot.problems()));
+            });
+  }
+
+  /**
+   * The data for a topic's page.
+   *
+   * @param nsqds the nsqd instances that host the topic; they provide neither messages nor a
+   *     metrics history
+   * @param parts each node's part of the topic
+   */
+  record TopicPage(
+      TopicSum topic,
+      List<String> nsqds,
+      Map<String, TopicSum> parts,
+      MetricsSeries history,
+      Map<String, JsonNode> descriptions,
+      Optional<Messages> messages,
+      List<Problem> problems) {}
+
+  /** Builds a topic's page data, including its newest messages if {@code messages=N} is set. */
+  CompletionStage<TopicPage> topic(ConsoleUser user, QueryParameters query) {
+    String name = query.require("topic", "MISSING_ARG_TOPIC");
+    String topic = "?topic=" + Paths.encode(name);
+    CompletionStage<MetricsSeries> history =
+        graphs.history(Optional.empty(), user, query, "&topic=" + Paths.encode(name));
+    CompletionStage<Gathered<JsonNode>> described =
+        nodes.get(nodes.heralds(name), user, "/topic/describe" + topic);
+    CompletionStage<Optional<Messages>> messages =
+        user.mayRead() && query.find("messages").isPresent()
+            ? messageViews
+                .newest(user, name, query.number("messages", 1, MESSAGES_MAX, 1))
+                .handle((found, none) -> Optional.ofNullable(found))
+            : completedFuture(Optional.empty());
+    CompletionStage<ClusterCounters> seen = state.snapshot(user);
+    return Nodes.all(List.of(seen, history, described, messages))
+        .thenApply(
+            done -> {
+              ClusterCounters snapshot = Nodes.result(seen);
+              List<Problem> problems = of(name, snapshot.problems());
+              return new TopicPage(
+                  row(snapshot, name),
+                  nsqds(name),
+                  snapshot.parts(name),
+                  Nodes.result(history),
+                  Nodes.result(described).byName(),
+                  Nodes.result(messages),
+                  problems.isEmpty() ? Nodes.result(described).problems() : problems);
+            });
+  }
+
+  CompletionStage<Publishers> publishers(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    return state.snapshot(user).thenCompose(seen -> messageViews.publishers(user, topic));
+  }
+
+  private TopicSum row(ClusterCounters snapshot, String name) {
+    return snapshot.topics().stream()
+        .filter(each -> each.topic().equals(name))
+        .findFirst()
+        .orElseThrow(() -> hidden(snapshot, name, name).orElseGet(() -> missing(name)));
+  }
+
+  /** The problems that may hide part of a topic. */
+  private List<Problem> of(String topic, List<Problem> problems) {
+    Set<String> names = new HashSet<>(nodes.namesWith(topic));
+    nodes.of(topic).forEach(node -> names.add(node.name()));
+    return problems.stream()
+        .filter(each -> each.hasResponded() || names.contains(each.node()))
+        .toList();
+  }
+
+  /**
+   * The error for a topic or channel that may only seem not to exist; empty if nothing hides it.
+   */
+  private Optional<HttpError> hidden(ClusterCounters snapshot, String topic, String name) {
+    return of(topic, snapshot.problems()).stream()
+        .findFirst()
+        .map(
+            first -> {
+              String verb = nodes.namesWith(topic).contains(first.node()) ? "is" : "may be";
+              String text =
+                  first.hasResponded()
+                      ? "%s cannot be shown now; node %s reports: %s"
+                      : "%s " + verb + " on node %s, which is not responding: %s";
+              return new HttpError(
+                  502, Nodes.SILENT, text.formatted(name, first.node(), first.message()));
+            });
+  }
+
+  /** The error for a topic that no node reports, although nothing is known to hide it. */
+  private HttpError missing(String topic) {
+    String names = String.join(" or ", possibleNodes(topic));
+    if (nodes.topics().contains(topic) && !possibleNodes(topic).isEmpty()) {
+      String text = "%s may be on node %s, which is not responding or has not loaded it yet";
+      return new HttpError(502, Nodes.SILENT, text.formatted(topic, names));
+    }
+    return new HttpError(404, "TOPIC_NOT_FOUND");
+  }
+
+  private List<String> nsqds(String topic) {
+    return nodes.of(topic).stream().filter(node -> !node.isHerald()).map(Node::name).toList();
+  }
+
+  /**
+   * The data for a channel's page; see {@link TopicPage}.
+   *
+   * @param counters the fields of {@code channel} that the page displays generically
+   */
+  record ChannelPage(
+      ChannelSum channel,
+      Optional<Diagnosis> diagnosis,
+      List<String> counters,
+      List<String> nsqds,
+      Map<String, ChannelSum> parts,
+      MetricsSeries history,
+      int consumers,
+      List<JsonNode> clients,
+      List<JsonNode> latencies,
+      List<Problem> problems) {}
+
+  CompletionStage<ChannelPage> channel(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    String channel = query.require("channel", "MISSING_ARG_CHANNEL");
+    long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
+    long limit = query.number("limit", 1, ROWS_MAX, ROWS_DEFAULT);
+    String sort = query.find("sort").orElse("client_id");
+    boolean isDescending = query.isTrue("descending");
+    String both = "topic=" + Paths.encode(topic) + "&channel=" + Paths.encode(channel);
+
+    CompletionStage<Gathered<JsonNode>> stats =
+        nodes.get(nodes.all(), user, "/stats?format=json&include_mem=false&" + both);
+    CompletionStage<MetricsSeries> history =
+        graphs.history(Optional.empty(), user, query, "&" + both);
+    CompletionStage<ClusterCounters> seen = state.snapshot(user);
+    return Nodes.all(List.of(seen, history, stats))
+        .thenApply(
+            done -> {
+              ClusterCounters snapshot = Nodes.result(seen);
+              String found = "/topics/0/channels/0";
+              List<JsonNode> clients = clients(Nodes.result(stats), found);
+              clients.sort(order(sort, isDescending));
+              return new ChannelPage(
+                  row(row(snapshot, topic), channel)
+                      .orElseThrow(
+                          () ->
+                              hidden(snapshot, topic, topic + "/" + channel)
+                                  .orElseGet(() -> new HttpError(404, "CHANNEL_NOT_FOUND"))),
+                  health.diagnoses(snapshot, topic, channel).stream().findFirst(),
+                  Count.CHANNEL_COUNTERS.stream().map(Count::label).toList(),
+                  nsqds(topic),
+                  parts(snapshot, topic, channel),
+                  Nodes.result(history),
+                  clients.size(),
+                  clients.stream().skip(offset).limit(limit).toList(),
+                  latencies(Nodes.result(stats), found),
+                  of(topic, snapshot.problems()));
+            });
+  }
+
+  /** {@code GET /diagnosis} for all nodes. An unknown name is an error, not a healthy channel. */
+  CompletionStage<Diagnosis.Listing> diagnoses(ConsoleUser user) {
+    String topic = user.query().find("topic").orElse("");
+    String channel = user.query().find("channel").orElse("");
+    if (topic.isEmpty() && !channel.isEmpty()) {
+      throw HttpError.invalid("channel: must be given with a topic");
+    }
+    return state
+        .snapshot(user)
+        .thenApply(
+            snapshot -> {
+              boolean hasAll =
+                  snapshot.hasAllNodes()
+                      && nodes.hidden().isEmpty()
+                      && state.cluster().unavailableGroups().isEmpty();
+              if (hasAll && !topic.isEmpty()) {
+                TopicSum found = row(snapshot, topic);
+                if (!channel.isEmpty() && row(found, channel).isEmpty()) {
+                  throw new HttpError(404, "CHANNEL_NOT_FOUND");
+                }
+              }
+              List<Diagnosis> diagnoses = health.diagnoses(snapshot, topic, channel);
+              return new Diagnosis.Listing(
+                  diagnoses, hasAll && diagnoses.stream().allMatch(Diagnosis::isComplete));
+            });
+  }
+
+  /** A channel's consumers, each with the name of a node that delivers to it. */
+  private static List<JsonNode> clients(Gathered<JsonNode> stats, String channel) {
+    stats.answers().forEach((node, answer) -> answer.at(channel + "/clients").forEach(node::mark));
+    return ChannelSum.clients(
+        stats.answers().values().stream().map(each -> each.at(channel)).toList());
+  }
+
+  /** A channel's exact latencies on each node, if they are measured. */
+  private static List<JsonNode> latencies(Gathered<JsonNode> stats, String channel) {
+    List<JsonNode> latencies = new ArrayList<>();
+    for (Map.Entry<Node, JsonNode> each : stats.answers().entrySet()) {
+      Stream.of("/e2e_processing_latency", "/finish_delay")
+          .map(field -> each.getValue().at(channel + field))
+          .filter(latency -> latency.path("count").asLong() > 0)
+          .findFirst()
+          .ifPresent(latency -> latencies.add(each.getKey().mark(latency)));
+    }
+    return latencies;
+  }
+
+  private static Optional<ChannelSum> row(TopicSum topic, String channel) {
+    return topic.channels().stream().filter(each -> each.channel().equals(channel)).findFirst();
+  }
+
+  private static Map<String, ChannelSum> parts(
+      ClusterCounters snapshot, String topic, String channel) {
+    Map<String, ChannelSum> byNode = new TreeMap<>();
+    snapshot
+        .parts(topic)
+        .forEach((node, part) -> row(part, channel).ifPresent(row -> byNode.put(node, row)));
+    return byNode;
+  }
+
+  /** Compares JSON objects by a field, which may be a number or a string. */
+  private static Comparator<JsonNode> order(String field, boolean isDescending) {
+    Comparator<JsonNode> ascending =
+        Comparator.<JsonNode>comparingDouble(each -> each.path(field).asDouble())
+            .thenComparing(each -> each.path(field).asText())
+            .thenComparing(each -> each.path("remote_address").asText());
+    return isDescending ? ascending.reversed() : ascending;
+  }
+
+  /** The response of each node that has a topic; they can differ between independent nodes. */
+  record ByNode(Map<String, JsonNode> nodes, List<Problem> problems) {}
+
+  static String configPath(QueryParameters query) {
+    return query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
+  }
+
+  CompletionStage<ByNode> ofEachNode(ConsoleUser user, QueryParameters query, String path) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    return nodes
+        .get(nodes.heralds(topic), user, path + user.rawQuery())
+        .thenApply(gathered -> new ByNode(gathered.orThrow().byName(), gathered.problems()));
+  }
+
+  CompletionStage<Finder.Found> find(ConsoleUser user, QueryParameters query) {
+    return state
+        .snapshot(user)
+        .thenCompose(
+            snapshot -> {
+              List<String> unseen = unseen(snapshot, user).stream().map(Unseen::topic).toList();
+              return new Finder(nodes, user, snapshot).find(unseen, query);
+            });
+  }
+}
