@@ -141,10 +141,11 @@ class SmallHeapTest {
     ok(BROKER.http().post("/topic/create?topic=html"));
     List<Socket> receivers = new ArrayList<>();
     for (int n = 0; n < 50; n++) { // each response has 6 MiB
-      String query = "?topic=html&wait=50s&channel=c" + n;
+      String query = "?topic=html&channel=c" + n;
       ok(BROKER.http().post("/channel/create" + query));
       String head = " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
-      receivers.add(stall(BROKER.process().http(), "POST /channel/receive" + query + head));
+      receivers.add(
+          stall(BROKER.process().http(), "POST /channel/receive" + query + "&wait=50s" + head));
     }
     ok(BROKER.http().post("/pub?topic=html", "<".repeat(1 << 20)));
     for (Socket receiver : receivers) {

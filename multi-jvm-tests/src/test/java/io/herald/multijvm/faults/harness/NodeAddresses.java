@@ -29,9 +29,7 @@ public record NodeAddresses(
 
   public LaunchOptions in(LaunchOptions options) {
     // From outside a node's network namespace, the tests would need its admin token.
-    return (http.getAddress().isLoopbackAddress()
-            ? options
-            : options.withHerald("--admin-open", "true"))
+    return (http.getAddress().isLoopbackAddress() ? options : options.with("--admin-open"))
         .with("--tcp-address", text(tcp))
         .with("--http-address", text(http))
         .with("--lookup-tcp-address", text(lookupTcp))
