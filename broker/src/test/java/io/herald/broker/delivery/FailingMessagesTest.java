@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.testkit.Volume;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Deque;
