@@ -46,6 +46,7 @@
     <module>broker</module>
     <module>http-api</module>
     <module>console</module>
+    <module>node</module>
     <module>apps</module>
     <module>multi-jvm-tests</module>
   </modules>
@@ -561,6 +562,11 @@
       <dependency>
         <groupId>io.herald</groupId>
         <artifactId>herald-console</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>io.herald</groupId>
+        <artifactId>herald-node</artifactId>
         <version>${project.version}</version>
       </dependency>
       <dependency>

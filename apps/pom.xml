@@ -31,7 +31,7 @@
     </dependency>
     <dependency>
       <groupId>io.herald</groupId>
-      <artifactId>herald-console</artifactId>
+      <artifactId>herald-node</artifactId>
     </dependency>
     <dependency>
       <groupId>io.herald</groupId>

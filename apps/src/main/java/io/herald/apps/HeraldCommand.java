@@ -1,19 +1,15 @@
 package io.herald.apps;
 
-import io.herald.apps.admin.BackupCommand;
 import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
 import io.herald.apps.admin.ClusterRecoverCommand;
 import io.herald.apps.admin.Confirmation;
 import io.herald.apps.admin.ConnectionCommand;
 import io.herald.apps.admin.DeadLettersCommand;
-import io.herald.apps.admin.ImportCommand;
 import io.herald.apps.admin.MessageCommand;
-import io.herald.apps.admin.NodeException;
 import io.herald.apps.admin.NsqStatCommand;
 import io.herald.apps.admin.PublishCommand;
 import io.herald.apps.admin.RedriveCommand;
-import io.herald.apps.admin.RestoreCommand;
 import io.herald.apps.admin.SearchCommand;
 import io.herald.apps.admin.StatCommand;
 import io.herald.apps.admin.StatusCommand;
@@ -21,7 +17,17 @@ import io.herald.apps.admin.TailCommand;
 import io.herald.apps.admin.TokenCommand;
 import io.herald.apps.admin.TopicCommand;
 import io.herald.apps.admin.TraceCommand;
-import io.herald.apps.admin.VerifyCommand;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.backup.BackupCommand;
+import io.herald.apps.backup.ImportCommand;
+import io.herald.apps.backup.RestoreCommand;
+import io.herald.apps.backup.VerifyCommand;
+import io.herald.apps.cassandra.CassandraCommand;
+import io.herald.apps.server.ConfigCommand;
+import io.herald.apps.server.LocalClusterCommand;
+import io.herald.apps.server.SchemaCommand;
+import io.herald.apps.server.StartCommand;
+import io.herald.apps.server.StartScreen;
 import io.herald.common.text.NameSuggestion;
 import io.herald.common.text.Printable;
 import io.herald.common.text.Terminal;
@@ -30,6 +36,7 @@ import io.herald.config.Program;
 import io.herald.config.Secrets;
 import io.herald.config.SettingException;
 import io.herald.config.SettingsHelp;
+import io.herald.node.RunningNode;
 import io.herald.tools.PipeCommand;
 import io.herald.tools.Tools;
 import io.herald.tools.pipe.PartOptions;
@@ -78,7 +85,7 @@ import picocli.CommandLine.UnmatchedArgumentException;
       "herald start --help-all lists all settings. In a source checkout,",
       "./herald bench --help explains how to compare brokers under load.",
     })
-final class HeraldCommand implements Runnable {
+public final class HeraldCommand implements Runnable {
   /** Exit code for an invalid command line or setting. */
   static final int USAGE_ERROR = 2;
 
@@ -207,7 +214,7 @@ final class HeraldCommand implements Runnable {
   /** Prints the version or help for nsqd, nsqlookupd or nsqadmin mode. */
   private static int explain(Program program, List<String> flags, PrintStream out) {
     if (flags.contains("--version") || flags.contains("-version")) {
-      out.println(versionLine(program));
+      out.println(StartScreen.versionLine(program));
       return 0;
     }
     out.println("Usage: " + program.word() + " [--flag=value ...]");
@@ -468,16 +475,6 @@ final class HeraldCommand implements Runnable {
       (isFullHelp ? SettingsHelp.lines() : SettingsHelp.commonLines())
           .stream().map(text -> text.replace("%", "%%")).collect(Collectors.joining("%n"))
     };
-  }
-
-  /** The version line. It starts with the same prefix as in NSQ, because scripts parse it. */
-  static String versionLine(Program program) {
-    return "%s v%s (Herald %s, Java %s)"
-        .formatted(
-            program.word(),
-            HeraldVersion.NSQ_VERSION,
-            HeraldVersion.HERALD_VERSION,
-            Runtime.version().feature());
   }
 
   private static String versionLine() {

@@ -1,7 +1,10 @@
 package io.herald.apps;
 
 import ch.qos.logback.classic.LoggerContext;
+import io.herald.apps.server.LocalClusterNode;
 import io.herald.cluster.runtime.LogQueue;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,6 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.config.Endpoint;
+import io.herald.node.RunningNode;
 import io.herald.protocol.name.TopicName;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;

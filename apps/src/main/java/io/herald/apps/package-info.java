@@ -1,10 +1,5 @@
 /**
- * The {@code herald} program: its commands, and the node that {@code herald start} runs.
- *
- * <p>Startup order: port checks, data directory lock, event loops, actor system, cluster, stored
- * topic names, lookup registry, client ports. HTTP routes and the console are created on first use.
- *
- * <p>Shutdown order: fail readiness, close the TCP port, hand off partitions, send CLOSE_WAIT and
- * wait for consumers, flush cursors, leave the cluster, stop the actors and then the loops.
+ * The {@code herald} program. It parses arguments and prints; code that decides what happens to
+ * data is in the modules below it.
  */
 package io.herald.apps;

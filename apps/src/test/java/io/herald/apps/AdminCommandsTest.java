@@ -13,6 +13,8 @@ import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
 import io.herald.common.format.DataFormat;
 import io.herald.config.SettingsLoader;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.tls.CertificateWatch;
 import io.herald.config.Settings;
+import io.herald.node.tls.ClusterKeys;
 import io.herald.testkit.Await;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;

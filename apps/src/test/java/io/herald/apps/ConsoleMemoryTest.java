@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;

@@ -12,6 +12,8 @@ import io.herald.broker.auth.Role;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
 import io.herald.http.route.AuditLog;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;

@@ -7,6 +7,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.config.SettingsLoader;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import io.herald.protocol.message.MessageId;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;

@@ -3,6 +3,7 @@ package io.herald.apps;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
+import io.herald.common.text.Printable;
 import io.herald.config.HeraldVersion;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.testkit.Await;
@@ -160,7 +161,7 @@ class JoinRejectionTest {
   /** The reason that {@code herald start} would print; empty if the node starts. */
   private static Optional<String> failure(Path data, String... flags) {
     return Optional.ofNullable(catchThrowable(() -> new NodeUnderTest(data, flags).stop()))
-        .map(StartCommand::cause);
+        .map(Printable::cause);
   }
 
   private String awaitLine(String text) {

@@ -5,9 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.apps.server.LocalClusterNode;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
+import io.herald.node.PortCheck;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;

@@ -6,6 +6,8 @@ import io.herald.client.ClientSettings;
 import io.herald.client.Lookup;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.tools.pipe.ServerOptions;

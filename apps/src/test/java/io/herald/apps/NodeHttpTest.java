@@ -12,6 +12,8 @@ import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.auth.CallerLine;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Loopback;

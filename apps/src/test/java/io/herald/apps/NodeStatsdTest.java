@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.SettingsLoader;
+import io.herald.node.Node;
+import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.net.DatagramPacket;

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.apps.StartCommand.RunningServer;
 import io.herald.config.Program;
 import io.herald.config.SettingsLoader;
+import io.herald.node.StandaloneServer;
 import io.herald.testkit.Await;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -18,8 +18,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -28,16 +26,8 @@ class NsqServersTest {
   private final HttpClient http = HttpClient.newHttpClient();
   @TempDir private Path directory;
 
-  private static RunningServer start(Program program, String... flags) throws Exception {
+  private static StandaloneServer.Running start(Program program, String... flags) throws Exception {
     return StandaloneServer.start(program, SettingsLoader.load(program, List.of(flags), Map.of()));
-  }
-
-  /** An address from the start screen. */
-  private static String address(RunningServer server, String port) {
-    Matcher line =
-        Pattern.compile("(?m)^  " + port + " +(\\S+)$").matcher(String.join("\n", server.screen()));
-    assertThat(line.find()).isTrue();
-    return line.group(1);
   }
 
   private JsonNode ask(String method, String url, String body) throws Exception {
@@ -52,18 +42,18 @@ class NsqServersTest {
 
   @Test
   void eachDoesItsPart() throws Exception {
-    RunningServer nsqlookupd =
+    StandaloneServer.Running nsqlookupd =
         start(Program.NSQLOOKUPD, "--tcp-address=127.0.0.1:0", "--http-address=127.0.0.1:0");
-    String lookup = address(nsqlookupd, "HTTP");
+    String lookup = nsqlookupd.http().toString();
     NodeUnderTest nsqd =
         new NodeUnderTest(
             directory.resolve("data"),
-            "--lookupd-tcp-address=" + address(nsqlookupd, "TCP"),
+            "--lookupd-tcp-address=" + nsqlookupd.tcp().orElseThrow(),
             "--broadcast-address=127.0.0.1",
             "--console-address=");
-    RunningServer nsqadmin =
+    StandaloneServer.Running nsqadmin =
         start(Program.NSQADMIN, "--lookupd-http-address=" + lookup, "--http-address=127.0.0.1:0");
-    String admin = address(nsqadmin, "HTTP");
+    String admin = nsqadmin.http().toString();
     try {
       nsqd.publish("orders", "one");
       Await.until(

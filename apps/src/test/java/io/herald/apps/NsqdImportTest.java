@@ -1,16 +1,15 @@
 package io.herald.apps;
 
-import static io.herald.apps.nsqd.NsqdFixtures.bodies;
+import static io.herald.testkit.NsqdFixtures.bodies;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.apps.nsqd.ImportConflict;
-import io.herald.apps.nsqd.NsqdFixtures;
-import io.herald.apps.nsqd.StartupImport;
 import io.herald.broker.imports.ImportBatch;
+import io.herald.node.nsqd.ImportConflict;
+import io.herald.node.nsqd.StartupImport;
 import io.herald.persistence.backup.Restore;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.PrivateDirectory;
@@ -18,6 +17,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
+import io.herald.testkit.NsqdFixtures;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;

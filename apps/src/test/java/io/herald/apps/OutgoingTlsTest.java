@@ -11,8 +11,10 @@ import io.herald.client.Lookup;
 import io.herald.client.TlsFiles;
 import io.herald.config.Program;
 import io.herald.config.SettingsLoader;
+import io.herald.node.StandaloneServer;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import io.herald.testkit.SelfSigned;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.tools.pipe.Item;
@@ -147,7 +149,7 @@ class OutgoingTlsTest {
         StandaloneServer.start(
             Program.NSQADMIN, SettingsLoader.load(Program.NSQADMIN, flags, Map.of()));
     try {
-      String http = String.join(" ", admin.screen()).replaceAll(".* HTTP +(\\S+) .*", "$1");
+      String http = admin.http().toString();
       assertThat(receivedOnlyIfVerified(render(http))).startsWith("CN=own GET /render");
     } finally {
       admin.stop().run();

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
+import io.herald.node.PortCheck;
 import io.herald.testkit.FreePort;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -225,8 +225,9 @@ class ReferenceTest {
       }
     }
     addMetrics(rows, ROOT.resolve("tools/src/main/java/io/herald/tools/PipeRun.java"));
-    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/admin/ContinuousBackup.java"));
-    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/admin/Standby.java"));
+    addMetrics(
+        rows, ROOT.resolve("apps/src/main/java/io/herald/apps/backup/ContinuousBackup.java"));
+    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/backup/Standby.java"));
     for (Count count : Count.CHANNEL_COUNTERS) {
       String name = "herald_channel_" + count.label() + "_messages";
       addMetric(rows, name, "counter", "", count.description());

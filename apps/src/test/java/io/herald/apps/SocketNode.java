@@ -4,6 +4,7 @@ import ch.qos.logback.core.status.NopStatusListener;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.SocketApi;
+import io.herald.node.RunningNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ServerSocket;

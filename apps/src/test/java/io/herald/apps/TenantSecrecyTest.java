@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.CallerLine;
 import io.herald.config.Endpoint;
+import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.net.URI;

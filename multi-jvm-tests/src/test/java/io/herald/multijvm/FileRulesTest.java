@@ -17,6 +17,7 @@ import com.tngtech.archunit.lang.ArchRule;
       "io.herald.cluster",
       "io.herald.broker",
       "io.herald.tools",
+      "io.herald.node",
       "io.herald.apps"
     },
     importOptions = DoNotIncludeTests.class)

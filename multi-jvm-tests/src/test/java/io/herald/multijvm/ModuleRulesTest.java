@@ -13,6 +13,7 @@ import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.Wi
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
+import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,6 +35,7 @@ import io.herald.cluster.placement.LoadBalancer;
 import io.herald.common.text.RegexSet;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.PrintStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -60,6 +62,7 @@ class ModuleRulesTest {
   private static final String BROKER = "io.herald.broker..";
   private static final String HTTP = "io.herald.http..";
   private static final String CONSOLE = "io.herald.console..";
+  private static final String NODE = "io.herald.node..";
   private static final String CLIENT = "io.herald.client..";
   private static final String SPRING = "io.herald.spring..";
   private static final String FLUME = "io.herald.flume..";
@@ -107,6 +110,42 @@ class ModuleRulesTest {
   @ArchTest
   static final ArchRule THE_CONSOLE_KNOWS_WHAT_IS_SERVED =
       only(CONSOLE, HTTP, BROKER, LOOKUP, CLUSTER, PROTOCOL, CONFIG);
+
+  @ArchTest
+  static final ArchRule THE_NODE_KNOWS_WHAT_IT_RUNS =
+      only(NODE, CONSOLE, HTTP, BROKER, PERSISTENCE, LOOKUP, CLUSTER, PROTOCOL, CONFIG);
+
+  @ArchTest
+  static final ArchRule THE_NODE_NEITHER_PARSES_ARGUMENTS_NOR_PRINTS =
+      noClasses()
+          .that()
+          .resideInAPackage(NODE)
+          .should()
+          .dependOnClassesThat()
+          .resideInAPackage("picocli..")
+          .orShould()
+          .dependOnClassesThat()
+          .areAssignableTo(PrintStream.class);
+
+  /** The root package lists the commands, so it is above the others. */
+  @ArchTest
+  static final ArchRule THE_PACKAGES_OF_APPS_ARE_LAYERS =
+      layeredArchitecture()
+          .consideringOnlyDependenciesInLayers()
+          .layer("root")
+          .definedBy("io.herald.apps")
+          .layer("commands")
+          .definedBy("io.herald.apps.server", "io.herald.apps.backup", "io.herald.apps.cassandra")
+          .layer("admin")
+          .definedBy("io.herald.apps.admin")
+          .layer("plumbing")
+          .definedBy("io.herald.apps.api", "io.herald.apps.text")
+          .whereLayer("root")
+          .mayNotBeAccessedByAnyLayer()
+          .whereLayer("commands")
+          .mayOnlyBeAccessedByLayers("root")
+          .whereLayer("plumbing")
+          .mayNotAccessAnyLayer();
 
   @ArchTest
   static final ArchRule NO_MODULE_DEPENDS_ON_APPS =

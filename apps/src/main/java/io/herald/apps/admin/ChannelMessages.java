@@ -2,6 +2,11 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MessageResponse;

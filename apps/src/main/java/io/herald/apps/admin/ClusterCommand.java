@@ -1,6 +1,11 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.api.HttpOptions;
+import io.herald.apps.api.NodeClient;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.common.text.Printable;
 import io.herald.http.response.ClusterResponse;

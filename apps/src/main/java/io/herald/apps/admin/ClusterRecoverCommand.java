@@ -1,5 +1,11 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.HttpOptions;
+import io.herald.apps.api.NodeClient;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.text.Human;
+import io.herald.apps.text.TextTable;
 import io.herald.cluster.membership.RecoveryReport;
 import java.io.PrintStream;
 import java.nio.file.Path;

@@ -1,6 +1,8 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
+import io.herald.apps.text.Human;
+import io.herald.apps.text.TextTable;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterLayout.ReplicaState;
 import io.herald.cluster.membership.ReplicaSummary;

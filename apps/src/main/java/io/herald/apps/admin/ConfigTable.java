@@ -1,6 +1,10 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.text.TextTable;
 import io.herald.http.response.ResponseBodies.Config;
 import java.io.PrintStream;
 import java.util.List;

@@ -1,5 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.seek.Undo;
 import io.herald.common.text.Terminal;

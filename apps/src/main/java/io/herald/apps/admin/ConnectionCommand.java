@@ -1,5 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.text.TextTable;
 import io.herald.http.response.ConnectionList;
 import io.herald.http.response.ConnectionList.Connection;
 import io.herald.http.response.ConnectionList.ConnectionTraffic;

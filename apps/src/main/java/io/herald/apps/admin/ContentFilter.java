@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.RequestTarget;
 import java.util.Arrays;
 import picocli.CommandLine.Option;
 

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.RequestTarget;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;

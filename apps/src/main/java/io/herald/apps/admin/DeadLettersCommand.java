@@ -1,5 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.TextTable;
 import io.herald.http.response.ResponseBodies.DeadLetterReasons;
 import java.io.PrintStream;
 import java.util.ArrayList;

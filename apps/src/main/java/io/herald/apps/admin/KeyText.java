@@ -1,6 +1,8 @@
 package io.herald.apps.admin;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.stats.Count;
 import io.herald.common.text.Printable;
 import io.herald.config.OrderBy;

@@ -1,5 +1,8 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.Subject;
 import java.io.PrintStream;
 import java.util.List;
 import picocli.CommandLine.Command;

@@ -1,5 +1,11 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.HttpOptions;
+import io.herald.apps.api.NodeClient;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
 import io.herald.common.text.Printable;
 import io.herald.http.response.HeraldJson;
 import java.io.PrintStream;
@@ -11,7 +17,7 @@ import java.util.function.Function;
 import picocli.CommandLine.Option;
 
 /** The options of commands on topics, channels and messages: the node, and the output format. */
-final class NodeOptions extends HttpOptions {
+public final class NodeOptions extends HttpOptions {
   private static final int UNKNOWN = -1;
 
   @Option(
@@ -23,7 +29,7 @@ final class NodeOptions extends HttpOptions {
   private boolean json;
 
   /** Queries all affected nodes, or only this one with {@code --this-node}. */
-  NodeResponses ask(RequestTarget target) throws NodeException {
+  public NodeResponses ask(RequestTarget target) throws NodeException {
     NodeClient client = client();
     return new NodeResponses(client, client.search(forAll(target)));
   }
@@ -76,7 +82,7 @@ final class NodeOptions extends HttpOptions {
   }
 
   /** Prints the merged responses, then fails if any node did not respond. */
-  <T> void print(
+  public <T> void print(
       PrintStream out,
       NodeResponses responses,
       Class<T> type,
@@ -181,7 +187,7 @@ final class NodeOptions extends HttpOptions {
     return thisNode;
   }
 
-  boolean isJson() {
+  public boolean isJson() {
     return json;
   }
 }

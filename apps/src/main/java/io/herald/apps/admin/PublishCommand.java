@@ -4,6 +4,13 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.herald.apps.api.HttpOptions;
+import io.herald.apps.api.NodeClient;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.Human;
+import io.herald.apps.text.TextTable;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
 import java.io.ByteArrayOutputStream;

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.text.TextTable;
 import io.herald.broker.limit.BusiestPublishers.PublisherRate;
 import io.herald.broker.limit.TopicTraffic.Counts;
 import io.herald.http.response.TopicPublishers;

@@ -1,5 +1,10 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Peek;

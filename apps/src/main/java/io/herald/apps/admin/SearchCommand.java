@@ -1,5 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.common.text.TimeText;

@@ -5,6 +5,8 @@ import akka.actor.setup.ActorSystemSetup;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.javadsl.Behaviors;
 import com.typesafe.config.ConfigFactory;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.shard.RecoveredStore;
 import io.herald.common.file.FileStatus;
 import io.herald.config.DataSettings;
@@ -29,9 +31,7 @@ import java.util.Map;
  * If the conversion is interrupted, their presence keeps a node from starting on the half-converted
  * directory, and lets the user run the conversion again.
  */
-public final class StandaloneRecovery {
-  public static final String RAFT_DIRECTORY = "raft";
-
+final class StandaloneRecovery {
   private static final Map<String, String> CONFIG =
       Map.of(
           "akka.loglevel", "WARNING",
@@ -51,7 +51,7 @@ public final class StandaloneRecovery {
   }
 
   void run() throws NodeException, InterruptedException {
-    Path copies = dataPath.resolve(RAFT_DIRECTORY);
+    Path copies = dataPath.resolve(DataDirectory.RAFT);
     try {
       if (!FileStatus.exists(copies)) {
         throw new NodeException(dataPath + " does not contain a replicated store");

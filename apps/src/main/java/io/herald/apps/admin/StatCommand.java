@@ -1,5 +1,8 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.Human;
 import io.herald.http.response.HeraldJson;
 import io.herald.tools.StopSignals;
 import java.io.PrintStream;

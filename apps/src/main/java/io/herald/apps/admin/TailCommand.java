@@ -3,6 +3,9 @@ package io.herald.apps.admin;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.annotation.JsonSerialize;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
 import io.herald.client.ClientListener;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;

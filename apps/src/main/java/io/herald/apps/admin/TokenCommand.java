@@ -5,6 +5,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.herald.apps.text.TextTable;
 import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.auth.CallerLine;

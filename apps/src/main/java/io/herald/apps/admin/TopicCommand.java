@@ -2,6 +2,13 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.apps.api.NodeClient;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.Human;
+import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.DescribePartition.AppliedSettings;
 import io.herald.broker.inspect.DescribePartition.ChannelLag;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;

@@ -1,5 +1,9 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.http.response.MessageResponse;

@@ -2,6 +2,12 @@ package io.herald.apps.admin;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.node.TextNode;
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.Human;
+import io.herald.apps.text.TextTable;
 import io.herald.common.text.Printable;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;

@@ -1,5 +1,10 @@
 package io.herald.apps.admin;
 
+import io.herald.apps.api.NodeException;
+import io.herald.apps.api.NodeResponses;
+import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
+import io.herald.apps.text.Human;
 import io.herald.broker.stats.Count;
 import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.response.DiskUsage;

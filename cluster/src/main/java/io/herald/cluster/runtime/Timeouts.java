@@ -20,6 +20,9 @@ import java.time.Duration;
  * </pre>
  */
 public final class Timeouts {
+  /** How long one step of a node's startup or shutdown may take. */
+  public static final Duration START_STEP = Duration.ofMinutes(10);
+
   // ---- requests
 
   /** The HTTP server's request timeout. Must equal {@code herald.http.server.request-timeout}. */

@@ -1,5 +1,7 @@
 package io.herald.common.text;
 
+import java.net.UnknownHostException;
+import java.nio.channels.UnresolvedAddressException;
 import java.util.HexFormat;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -18,6 +20,8 @@ public final class Printable {
   /** Control and format characters, except the line breaks and tabs in a program's own output. */
   private static final Pattern ESCAPED =
       Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Zl}\\p{Zp}&&[^\\t\\n\\r]]|\\r(?!\\n)");
+
+  private static final int CAUSE_CHARACTERS_MAX = 500;
 
   private Printable() {}
 
@@ -45,5 +49,24 @@ public final class Printable {
   /** Like {@link #of(String)}, but truncated to {@code charactersMax}. */
   public static String of(String text, int charactersMax) {
     return of(text.length() > charactersMax ? text.substring(0, charactersMax) + "…" : text);
+  }
+
+  /**
+   * The messages of an exception and its root cause, on one line. The text is escaped and
+   * truncated, because libraries may quote arbitrary input that they failed to parse.
+   */
+  public static String cause(Throwable failure) {
+    Throwable root = failure;
+    while (root.getCause() != null) {
+      root = root.getCause();
+    }
+    String words = failure.getMessage() == null ? root.toString() : failure.getMessage();
+    boolean isUnknown =
+        root instanceof UnresolvedAddressException || root instanceof UnknownHostException;
+    String detail =
+        isUnknown ? "unknown host" : root.getMessage(); // the JDK's message is just the host name
+    boolean isIncluded = detail == null || words.contains(detail);
+    String all = isIncluded ? words : words + ": " + detail;
+    return of(all.replaceAll("\\s+", " "), CAUSE_CHARACTERS_MAX);
   }
 }

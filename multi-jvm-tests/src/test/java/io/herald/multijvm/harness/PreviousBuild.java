@@ -28,6 +28,7 @@ public final class PreviousBuild {
   /** The newest release, which is the one with the newest {@code data-VERSION} samples. */
   public static final String COMMIT = "f3816871b897cb83bffae317a2e8ede63d2c7889";
 
+  /** The modules that {@link #COMMIT} ships. */
   private static final List<String> MODULES =
       List.of(
           "apps",

@@ -2,7 +2,7 @@ package io.herald.multijvm.model;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
-import io.herald.apps.admin.OfflineTopic;
+import io.herald.apps.backup.OfflineTopic;
 import io.herald.multijvm.faults.history.ChannelHistory;
 import io.herald.multijvm.faults.history.PointRule;
 import io.herald.multijvm.faults.history.TopicHistory;

@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 
-/** Serves the points of a simulated node, as {@code io.herald.apps.NodeBackups} does. */
+/** Serves the points of a simulated node, as {@code io.herald.node.site.NodeBackups} does. */
 public final class SimulatedBackups implements NodeStatus.Points {
   private final Backups backups;
 

@@ -15,7 +15,6 @@ import akka.serialization.Serialization;
 import akka.serialization.SerializationExtension;
 import akka.serialization.Serializer;
 import akka.serialization.Serializers;
-import io.herald.apps.admin.StandaloneRecovery;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
@@ -88,7 +87,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One run of a node: the real store, replication, broker and HTTP routes on a simulated host, wired
- * as {@code io.herald.apps.Node} does. It has no gossip, lookups, balancer or HTTP server.
+ * as {@code io.herald.node.Node} does. It has no gossip, lookups, balancer or HTTP server.
  */
 public final class SimulatedNode {
   private static final NodeRuntime.Local<SimulatedNode[]> OF_HOST =
@@ -273,7 +272,7 @@ public final class SimulatedNode {
             "",
             World.endpoint(index),
             Stream.of(0, 1, 2).map(World::endpoint).toList(),
-            disk.path().resolve(StandaloneRecovery.RAFT_DIRECTORY),
+            disk.path().resolve(DataDirectory.RAFT),
             settings.cluster().clusterFailureAfter(),
             settings.cluster().replaceAfter(),
             COOLDOWN,

@@ -30,7 +30,7 @@ import java.util.stream.Stream;
  * the positions of a pipe. One node uses all of them.
  */
 final class OperatorFiles {
-  private static final Path NSQD = Path.of("../apps/src/test/resources/nsqd-1.3.0/first");
+  private static final Path NSQD = Path.of("../node/src/test/resources/nsqd-1.3.0/first");
   private static final Duration LIMIT = Duration.ofMinutes(2);
 
   private final Path directory;

@@ -59,6 +59,7 @@ public final class DataDirectory implements AutoCloseable {
   static final String RESTORING = "restoring";
   public static final String FORMAT_FILE = "format";
   public static final String NSQD_IMPORT = "nsqd-import";
+  public static final String RAFT = "raft";
 
   /** Every file and subdirectory that Herald may create at the top level of a data directory. */
   public static final Set<String> NAMES =
@@ -86,7 +87,7 @@ public final class DataDirectory implements AutoCloseable {
           "journal",
           LOCK,
           NSQD_IMPORT,
-          "raft",
+          RAFT,
           "raft.gone",
           "raft.new",
           "raft.old",
@@ -105,8 +106,7 @@ public final class DataDirectory implements AutoCloseable {
    * For each subdirectory, the depth down to which symbolic links are rejected. Herald deletes
    * files at these levels, and following a link could delete files outside the data directory.
    */
-  private static final Map<String, Integer> LEVELS =
-      Map.of("journal", 1, "snapshots", 1, "raft", 2);
+  private static final Map<String, Integer> LEVELS = Map.of("journal", 1, "snapshots", 1, RAFT, 2);
 
   // File locks are held per JVM, so a second store in the same JVM needs a separate guard.
   private static final NodeRuntime.Local<Map<Path, DataDirectory>> HELD =

@@ -1,0 +1,340 @@
+package io.herald.apps.api;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.client.Reloaded;
+import io.herald.client.Secret;
+import io.herald.client.TlsFiles;
+import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.http.UrlDialer;
+import io.herald.http.response.HeraldJson;
+import io.herald.protocol.message.MessageId;
+import io.herald.tools.pipe.HostPort;
+import io.herald.tools.pipe.ServerOptions.Server;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.net.ConnectException;
+import java.net.HttpURLConnection;
+import java.net.NoRouteToHostException;
+import java.net.SocketException;
+import java.net.SocketTimeoutException;
+import java.net.URL;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.locks.LockSupport;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLException;
+
+/**
+ * An HTTP client for one node, or for the first of several that is reachable. Uses
+ * HttpURLConnection, which starts and stops half a second faster than HttpClient; that is most of a
+ * command's run time.
+ */
+public final class NodeClient {
+  /** The timeout for connecting and for queries. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+
+  /** The read timeout for streamed responses, equal to the node's idle connection timeout. */
+  private static final Duration STREAM_TIMEOUT = Duration.ofMinutes(5);
+
+  /**
+   * The JDK's error message for a connection to 127.0.0.1 in an IPv6-only container. It is matched
+   * as text, because there is no specific exception class.
+   */
+  private static final String NO_NETWORK = "Network is unreachable";
+
+  /** The HTTP status of a cluster-wide request to which some nodes did not respond. */
+  private static final int MULTI_STATUS = 207;
+
+  private static final String MAY_BE_STORED =
+      "messages without a printed ID may also be stored; --idempotency-key makes retries safe";
+
+  /** How long a publish is retried. */
+  private static final Duration RETRY_TIMEOUT = Timeouts.FAILOVER.multipliedBy(3);
+
+  private static final Duration RETRY_INTERVAL = Duration.ofMillis(500);
+
+  /** Caps the wait before a rate-limited publish is retried, because the limit may be raised. */
+  private static final long LIMIT_RETRY_SECONDS_MAX = 5;
+
+  static {
+    // By default the JDK retries a POST on a broken connection, which could publish a duplicate.
+    System.setProperty("sun.net.http.retryPost", "false");
+  }
+
+  private final List<Server> nodes;
+  private final Optional<Reloaded<SSLContext>> tls;
+  private final Secret token;
+  private int current; // the index of the node that was reached last
+  private boolean hasConnected;
+  private boolean wasAccepted;
+  private boolean hasWaitedForLimit;
+
+  /** Creates a client; {@code tls} must be present if any node uses HTTPS. */
+  NodeClient(List<Server> nodes, Optional<Reloaded<SSLContext>> tls, Secret token) {
+    this.nodes = nodes;
+    this.tls = tls;
+    this.token = token;
+  }
+
+  public HostPort node() {
+    return nodes.get(current).address();
+  }
+
+  public String url() {
+    return nodes.get(current).url();
+  }
+
+  /** The error message for a server that does not implement Herald's HTTP API. */
+  public String notHerald() {
+    return node() + " is not the HTTP API of a Herald node" + ErrorResponse.portHint(node());
+  }
+
+  public JsonNode get(RequestTarget target) throws NodeException {
+    return json(send(target, "GET", new byte[0], TIMEOUT));
+  }
+
+  private JsonNode json(byte[] body) throws NodeException {
+    try {
+      return HeraldJson.MAPPER.readTree(body);
+    } catch (IOException notJson) {
+      throw new NodeException(notHerald(), notJson);
+    }
+  }
+
+  public <T> T read(JsonNode answer, Class<T> type) throws NodeException {
+    try {
+      return HeraldJson.MAPPER.treeToValue(answer, type);
+    } catch (JsonProcessingException notTheSame) {
+      throw new NodeException(
+          node()
+              + " sent a response that this version does not understand; use the herald"
+              + " command that matches the node's version",
+          notTheSame);
+    }
+  }
+
+  /** Sends a GET with a longer timeout, for a query that is slow or involves several nodes. */
+  public JsonNode search(RequestTarget target) throws NodeException {
+    return json(send(target, "GET", new byte[0], Timeouts.CLIENT_REQUEST));
+  }
+
+  public JsonNode change(RequestTarget target) throws NodeException {
+    return change(target, new byte[0]);
+  }
+
+  public JsonNode change(RequestTarget target, byte[] body) throws NodeException {
+    return json(send(target, "POST", body, Timeouts.CLIENT_REQUEST));
+  }
+
+  /** The result of a publish; {@code id} is the first message's, or NONE from an nsqd. */
+  public record Published(long id, boolean isDuplicate) {}
+
+  /**
+   * Publishes, and retries for up to {@link #RETRY_TIMEOUT} as long as a retry cannot store the
+   * messages twice. Fails immediately if no node has ever been reachable. A rate-limited publish is
+   * retried indefinitely.
+   *
+   * @param hasKey whether the target has an idempotency key
+   */
+  public Published publish(RequestTarget target, byte[] body, boolean hasKey) throws NodeException {
+    long started = System.nanoTime();
+    NodeException inDoubt = null; // the last failure with an unknown outcome
+    while (true) {
+      try {
+        return attemptPublish(target, body);
+      } catch (NodeException failure) {
+        if (failure.rateLimitedSeconds() > 0) {
+          awaitLimit(failure);
+          started = System.nanoTime();
+          continue;
+        }
+        Throwable cause = failure.getCause();
+        boolean isNotStored = failure.isUnavailable() || isUnreachable(cause);
+        boolean isUnknown =
+            !isNotStored
+                && (failure.isOutcomeUnknown()
+                    || cause instanceof SocketException
+                    || cause instanceof SocketTimeoutException);
+        inDoubt = isUnknown ? failure : inDoubt;
+        boolean isSafe = isNotStored || (isUnknown && hasKey);
+        if (!isSafe || !hasConnected || System.nanoTime() - started >= RETRY_TIMEOUT.toNanos()) {
+          throw inDoubt == null
+              ? failure
+              : NodeException.of(List.of(inDoubt, failure, new NodeException(MAY_BE_STORED)));
+        }
+        // Switch nodes only if nothing was stored, because deduplication may be per node.
+        if (inDoubt == null) {
+          useNextNode();
+        }
+        LockSupport.parkNanos(RETRY_INTERVAL.toNanos());
+      }
+    }
+  }
+
+  private void awaitLimit(NodeException limited) throws NodeException {
+    if (!hasWaitedForLimit) {
+      hasWaitedForLimit = true;
+      System.err.println("herald: slowing down to the topic's publish limit");
+    }
+    long seconds = Math.min(limited.rateLimitedSeconds(), LIMIT_RETRY_SECONDS_MAX);
+    LockSupport.parkNanos(Duration.ofSeconds(seconds).toNanos());
+    if (Thread.currentThread().isInterrupted()) {
+      throw limited;
+    }
+  }
+
+  private Published attemptPublish(RequestTarget target, byte[] body) throws NodeException {
+    try {
+      HttpURLConnection response = request(target, "POST", body, Timeouts.CLIENT_REQUEST);
+      if (!new String(answer(response.getInputStream()), StandardCharsets.UTF_8).equals("OK")) {
+        throw new NodeException(notHerald());
+      }
+      String id = response.getHeaderField("Herald-Message-Id");
+      return new Published(
+          id == null ? MessageId.NONE : Long.parseUnsignedLong(id, 16),
+          response.getHeaderField("Herald-Duplicate") != null);
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  /** Opens a streamed response; reading throws an IOException if it is truncated. */
+  public InputStream open(RequestTarget target) throws NodeException {
+    try {
+      return request(target, "GET", new byte[0], STREAM_TIMEOUT).getInputStream();
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  /** Like {@link #open(RequestTarget)}, for a POST that changes nothing. */
+  public InputStream open(RequestTarget target, byte[] body) throws NodeException {
+    try {
+      return request(target, "POST", body, STREAM_TIMEOUT).getInputStream();
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  /** Makes the next request start with the next node, if there are several. */
+  public void useNextNode() {
+    current = (current + 1) % nodes.size();
+  }
+
+  private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
+      throws NodeException {
+    try {
+      return answer(request(target, method, body, timeout).getInputStream());
+    } catch (IOException failure) {
+      throw new NodeException(problem(failure), failure);
+    }
+  }
+
+  private HttpURLConnection request(
+      RequestTarget target, String method, byte[] body, Duration timeout)
+      throws IOException, NodeException {
+    HttpURLConnection request = connect(target, method, timeout);
+    if (method.equals("POST")) {
+      try (OutputStream out = request.getOutputStream()) {
+        out.write(body);
+      }
+    }
+    int status = request.getResponseCode(); // -1 if it is not HTTP
+    if (status < 0) {
+      throw new NodeException(notHerald());
+    }
+    wasAccepted |= status != HttpURLConnection.HTTP_UNAUTHORIZED;
+    if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
+      NodeException failure =
+          ErrorResponse.of(node(), target, status, answer(request.getErrorStream()))
+              .retryAfter(request.getHeaderFieldLong("Retry-After", 0))
+              .duringRotation(wasAccepted && token.isInFile());
+      String stored = request.getHeaderField("Herald-Published"); // count stored despite the error
+      throw stored == null
+          ? failure
+          : new NodeException(failure.getMessage() + " (it stored " + stored + " of this batch)");
+    }
+    return request;
+  }
+
+  /**
+   * Connects to the first reachable node, starting with the one used last. Trying another node
+   * cannot apply a change twice, because a POST is sent only after this method returns.
+   */
+  private HttpURLConnection connect(RequestTarget target, String method, Duration timeout)
+      throws IOException {
+    for (int tried = 1; ; tried++) {
+      try {
+        return UrlDialer.exchange(
+            new URL(url() + target),
+            tls.map(context -> context.current().getSocketFactory()).orElse(null),
+            request -> connect(request, method, timeout));
+      } catch (IOException unreachable) {
+        if (tried == nodes.size()) {
+          throw unreachable;
+        }
+        useNextNode();
+      }
+    }
+  }
+
+  private HttpURLConnection connect(HttpURLConnection request, String method, Duration timeout)
+      throws IOException {
+    request.setRequestMethod(method);
+    request.setConnectTimeout((int) TIMEOUT.toMillis());
+    request.setReadTimeout((int) timeout.toMillis());
+    request.setInstanceFollowRedirects(false);
+    if (!token.isEmpty()) {
+      request.setRequestProperty("Authorization", "Bearer " + token.value());
+    }
+    if (method.equals("POST")) {
+      request.setRequestProperty("Content-Type", "application/octet-stream");
+      request.setDoOutput(true);
+    }
+    request.connect();
+    hasConnected = true;
+    if (method.equals("GET")) { // send now, to fail over if a pooled connection is dead
+      var unused = request.getResponseCode();
+    }
+    return request;
+  }
+
+  private static byte[] answer(InputStream body) throws IOException {
+    if (body == null) { // an error without a body
+      return new byte[0];
+    }
+    try (body) {
+      return body.readAllBytes();
+    }
+  }
+
+  private static boolean isUnreachable(Throwable failure) {
+    return failure instanceof ConnectException
+        || failure instanceof NoRouteToHostException
+        || failure instanceof UnknownHostException
+        || (failure != null && NO_NETWORK.equals(failure.getMessage()));
+  }
+
+  private String problem(Throwable failure) {
+    if (failure instanceof SocketTimeoutException) {
+      return node() + " did not respond in time";
+    }
+    if (isUnreachable(failure)) {
+      List<String> all = nodes.stream().map(each -> each.address().toString()).toList();
+      return String.join(", ", all)
+          + (all.size() == 1 ? " is" : " are")
+          + " unreachable; choose another node with --server=URL or HERALD_SERVER";
+    }
+    if (failure instanceof SocketException) {
+      return node() + " closed the connection without a response (" + failure.getMessage() + ")";
+    }
+    return failure instanceof SSLException secure
+        ? node() + ": TLS failed: " + TlsFiles.explainedForNode(secure).getMessage()
+        : notHerald() + " (" + failure + ")";
+  }
+}

@@ -1,0 +1,73 @@
+package io.herald.apps.api;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.herald.common.text.TimeText;
+import java.net.URLDecoder;
+import java.net.URLEncoder;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.util.List;
+import java.util.stream.Stream;
+
+/** The path and query of a request. */
+public record RequestTarget(String text) {
+  public static RequestTarget of(String path) {
+    return new RequestTarget(path);
+  }
+
+  /** Adds a parameter, unless its value is null. */
+  public RequestTarget with(String name, Object value) {
+    if (value == null) {
+      return this;
+    }
+    String separator = text.indexOf('?') < 0 ? "?" : "&";
+    return new RequestTarget(
+        text
+            + separator
+            + URLEncoder.encode(name, UTF_8)
+            + "="
+            + URLEncoder.encode(value.toString(), UTF_8));
+  }
+
+  public RequestTarget withEach(String name, List<String> values) {
+    RequestTarget all = this;
+    for (String value : values) {
+      all = all.with(name, value);
+    }
+    return all;
+  }
+
+  /**
+   * Adds a position in the topic's log, if given. Times are resolved in this machine's time zone,
+   * which may differ from the node's.
+   */
+  public RequestTarget withPlace(String name, String place) {
+    if (place == null) {
+      return this;
+    }
+    try {
+      ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault());
+      return with(name, TimeText.parse(place.replaceFirst("^timestamp:", ""), now).toString());
+    } catch (IllegalArgumentException otherPlace) {
+      return with(name, place); // not a time; the node validates it
+    }
+  }
+
+  String path() {
+    return text.split("\\?", 2)[0];
+  }
+
+  /** The decoded values of a parameter. */
+  List<String> values(String name) {
+    return Stream.of(text.split("[?&]", -1))
+        .filter(parameter -> parameter.startsWith(name + "="))
+        .map(parameter -> URLDecoder.decode(parameter.substring(name.length() + 1), UTF_8))
+        .toList();
+  }
+
+  @Override
+  public String toString() {
+    return text;
+  }
+}

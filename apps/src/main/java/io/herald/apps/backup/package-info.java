@@ -1,0 +1,2 @@
+/** Commands that back up, restore, verify and import. */
+package io.herald.apps.backup;

@@ -1,6 +1,0 @@
-/**
- * Imports the topics, channels and messages that nsqd has left in its data directory. {@link
- * io.herald.apps.nsqd.NsqdImport} does the work, for a starting node and for {@code herald import}.
- * Nothing here modifies nsqd's files.
- */
-package io.herald.apps.nsqd;

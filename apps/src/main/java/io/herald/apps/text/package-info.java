@@ -1,0 +1,2 @@
+/** Tables and numbers as commands print them. */
+package io.herald.apps.text;

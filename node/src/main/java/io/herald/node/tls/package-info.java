@@ -1,0 +1,2 @@
+/** TLS between nodes, from a cluster secret or from certificates. */
+package io.herald.node.tls;
