@@ -11,8 +11,8 @@ import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.common.file.FileStatus;
-import io.herald.node.nsqd.Destination;
 import io.herald.node.nsqd.ImportConflict;
+import io.herald.node.nsqd.ImportTarget;
 import io.herald.node.nsqd.Inventory;
 import io.herald.node.nsqd.NsqdFiles;
 import io.herald.node.nsqd.NsqdImport;
@@ -60,7 +60,7 @@ public final class ImportCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws NodeException {
-    Destination cluster = new Remote(node.client());
+    ImportTarget cluster = new Remote(node.client());
     try (NsqdFiles files = lock()) {
       NsqdImport nsqd = new NsqdImport(files, cluster, NsqdImport.RETRY_TIMEOUT, err::println);
       switch (nsqd.state()) {
@@ -145,7 +145,7 @@ public final class ImportCommand implements Callable<Integer> {
     return TextTable.lines(rows);
   }
 
-  private record Remote(NodeClient client) implements Destination {
+  private record Remote(NodeClient client) implements ImportTarget {
     private interface Request<T> {
       T send() throws NodeException;
     }

@@ -8,7 +8,7 @@ import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.common.retry.Retries;
 import io.herald.common.text.ProgressLines;
-import io.herald.node.nsqd.Destination.Unavailable;
+import io.herald.node.nsqd.ImportTarget.Unavailable;
 import io.herald.node.nsqd.Inventory.Entry;
 import java.io.IOException;
 import java.time.Duration;
@@ -55,7 +55,7 @@ public final class NsqdImport {
   }
 
   private final NsqdFiles files;
-  private final Destination destination;
+  private final ImportTarget importTarget;
   final Retries retries;
   private final Consumer<String> progress;
   private final ProgressLines progressLines;
@@ -67,14 +67,14 @@ public final class NsqdImport {
   /**
    * Reads the record and asks for the store's identity. Writes nothing.
    *
-   * @param retryTimeout how long a call is repeated while the destination is unavailable
+   * @param retryTimeout how long a call is repeated while the store is unavailable
    * @param progress receives lines for the operator
    */
   public NsqdImport(
-      NsqdFiles files, Destination destination, Duration retryTimeout, Consumer<String> progress)
+      NsqdFiles files, ImportTarget importTarget, Duration retryTimeout, Consumer<String> progress)
       throws IOException {
     this.files = files;
-    this.destination = destination;
+    this.importTarget = importTarget;
     this.retries =
         new Retries(
             retryTimeout,
@@ -85,7 +85,7 @@ public final class NsqdImport {
     this.progressLines = new ProgressLines(progress, System::nanoTime);
     this.progress = progress;
     this.record = ImportRecord.read(files.directory());
-    this.store = destination.describe();
+    this.store = importTarget.describe();
   }
 
   public State state() throws IOException {
@@ -152,7 +152,7 @@ public final class NsqdImport {
   public void requireSpace() throws IOException {
     String alternative = imported() == 0 ? ", or let nsqd's consumers reduce the backlog" : "";
     var unused = inventory(); // reading the files can take minutes, so ask for the space afterward
-    for (Disk disk : retries.run(destination::describe).disks()) {
+    for (Disk disk : retries.run(importTarget::describe).disks()) {
       long needed = neededOn(disk);
       if (disk.availableBytes().isEmpty()) {
         throw new IOException(describe(disk, needed) + ". Start or remove that node first");
@@ -162,7 +162,7 @@ public final class NsqdImport {
     }
     for (var needed : inventory().bytesByTopicAfter(imported()).entrySet()) {
       Target topic = new Target(needed.getKey(), Optional.empty());
-      Optional<Long> available = retries.run(() -> destination.status(topic)).availableBytes();
+      Optional<Long> available = retries.run(() -> importTarget.status(topic)).availableBytes();
       if (available.isPresent() && available.get() < needed.getValue()) {
         throw new IOException(
             "the import needs %s in %s, whose limit-bytes leaves %s. Raise that limit%s"
@@ -199,7 +199,7 @@ public final class NsqdImport {
   public Set<String> findPauses() throws IOException {
     Set<String> pauses = new TreeSet<>();
     for (Entry entry : inventory().entries().stream().filter(Entry::isPaused).toList()) {
-      Status status = retries.run(() -> destination.status(entry.target()));
+      Status status = retries.run(() -> importTarget.status(entry.target()));
       if (!status.exists()) {
         pauses.add(NsqdFiles.nameOf(entry.target()));
       } else if (!status.paused()) {
@@ -259,7 +259,7 @@ public final class NsqdImport {
     return new ImportRecord.Header(
         UUID.randomUUID().toString(),
         store.siteId(),
-        destination.location(),
+        importTarget.location(),
         files.stamp(),
         all.fingerprint(),
         pauses);
@@ -285,7 +285,7 @@ public final class NsqdImport {
   void declare(Target target, boolean pauses) throws IOException {
     retries.run(
         () -> {
-          destination.declare(store.siteId(), target, pauses);
+          importTarget.declare(store.siteId(), target, pauses);
           return target;
         });
   }
@@ -337,14 +337,14 @@ public final class NsqdImport {
   void append(Target target, String key, ImportBatch batch) throws IOException {
     retries.run(
         () -> {
-          destination.append(store.siteId(), target, key, batch);
+          importTarget.append(store.siteId(), target, key, batch);
           return batch;
         });
   }
 
   /** A shortage may be temporary, because the Raft logs and uncompressed segments shrink. */
   private StoreInfo requireSpaceLeft() throws IOException {
-    StoreInfo now = destination.describe();
+    StoreInfo now = importTarget.describe();
     long needed = inventory().bytesAfter(imported());
     for (Disk disk : now.disks()) {
       if (disk.availableBytes().filter(available -> available < needed).isPresent()) {

@@ -283,7 +283,7 @@ public final class StartupImport implements AutoCloseable {
 
   /** This node's store, whose identity cannot change while it runs. */
   private record Local(String location, ImportService service, CompletableFuture<?> shutdown)
-      implements Destination {
+      implements ImportTarget {
     @Override
     public StoreInfo describe() {
       return service.describe();

@@ -18,7 +18,6 @@ import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
-import io.herald.persistence.journal.DirectoryName;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -26,6 +25,7 @@ import io.herald.persistence.journal.EmbeddedStoreSetup;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.journal.RestoreMark;
+import io.herald.persistence.journal.SiteIdFile;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.replicated.ReplicationService;
 import java.io.IOException;
@@ -74,7 +74,7 @@ public final class EmbeddedNodeStore implements NodeStore {
   @Override
   public BrokerStore open(ActorSystem<?> system) {
     store = EmbeddedStore.of(system);
-    uniqueName = DirectoryName.of(directory.path());
+    uniqueName = SiteIdFile.of(directory.path());
     SealedSegments.compress(store);
     // The data directory lock makes this node the only writer, so no election is needed.
     BrokerStore opened = forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());

@@ -29,7 +29,7 @@ class InterruptedImportTest {
   @TempDir Path data;
 
   /** Lists its changes in order, and ignores those that it already has. */
-  private static final class Store implements Destination {
+  private static final class Store implements ImportTarget {
     final List<String> changes = new ArrayList<>();
     final Set<String> keys = new HashSet<>();
     List<Disk> disks = List.of();

@@ -2,9 +2,9 @@ package io.herald.persistence.backup;
 
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.archive.SegmentArchive;
-import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.PinnedLog;
+import io.herald.persistence.journal.PinnedLogs;
 import io.herald.persistence.journal.RecordFollower;
 import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.ManifestEvent;
@@ -40,7 +40,7 @@ public final class LocalBackupPart implements BackupPart {
   private final EmbeddedStore store;
   private final Set<String> topics;
   private final Replica replica;
-  private final Checkpoint files;
+  private final PinnedLogs files;
   private final NavigableMap<String, Position> known = new TreeMap<>();
   private final Outbox outbox;
   private final Set<String> changed = ConcurrentHashMap.newKeySet();
@@ -80,7 +80,7 @@ public final class LocalBackupPart implements BackupPart {
     this.store = store;
     this.topics = Set.copyOf(topics);
     this.replica = replica;
-    this.files = new Checkpoint(store);
+    this.files = new PinnedLogs(store);
     this.outbox = new Outbox(files, archive, known, this::isStillListed);
   }
 

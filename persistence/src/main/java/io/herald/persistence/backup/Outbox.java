@@ -2,9 +2,9 @@ package io.herald.persistence.backup;
 
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.backup.Frames.FrameType;
-import io.herald.persistence.journal.Checkpoint;
 import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.journal.PinnedLog;
+import io.herald.persistence.journal.PinnedLogs;
 import io.herald.persistence.journal.RecordBlocks;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -28,7 +28,7 @@ final class Outbox {
   /** A piece ends once it has this size, because the receiver keeps a whole piece in memory. */
   static final int PIECE_BYTES = 4 << 20;
 
-  private final Checkpoint files;
+  private final PinnedLogs files;
   private final Optional<ArchivedSource.Reader> archive;
   private final Map<String, Position> known;
   private final Predicate<ListedSegment> isStillListed;
@@ -52,7 +52,7 @@ final class Outbox {
 
   /** {@code known} has what the backup has of each log, and is updated as pages are returned. */
   Outbox(
-      Checkpoint files,
+      PinnedLogs files,
       Optional<SegmentArchive> archive,
       Map<String, Position> known,
       Predicate<ListedSegment> isStillListed) {
@@ -157,7 +157,7 @@ final class Outbox {
     ended.log.close();
   }
 
-  /** Forgets all items; closing the checkpoint unpins them. */
+  /** Forgets all items; closing {@link #files} unpins them. */
   void clear() {
     items.clear();
     try {

@@ -95,7 +95,7 @@ public final class DataDirectory implements AutoCloseable {
           "restored.tmp",
           RESTORING,
           "session",
-          DirectoryName.FILE,
+          SiteIdFile.FILE,
           "site-id.tmp",
           "site-state.json",
           "site-state.json.tmp",

@@ -129,7 +129,7 @@ public interface DiskSpace {
       var unused =
           store.async(
               () -> {
-                Checkpoint.endAll(data);
+                PinnedLogs.endAll(data);
                 return null;
               });
     }

@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 
 /**
- * A log as it was when a {@link Checkpoint} pinned it. It supplies either the events after those
- * that a backup has, or the whole log from its newest snapshot on. It verifies every record. Damage
+ * A log as it was when {@link PinnedLogs} pinned it. It supplies either the events after those that
+ * a backup has, or the whole log from its newest snapshot on. It verifies every record. Damage
  * fails the read if another replica can repair it, and is skipped and described otherwise.
  */
 public final class PinnedLog implements LogSource {

@@ -34,7 +34,7 @@
  * <p>The {@link io.herald.persistence.journal.Compressor} replaces sealed log files with
  * CompressedFiles, which FileHandles presents with their original bytes and positions.
  *
- * <p>A backup pins logs with hard links ({@link io.herald.persistence.journal.Checkpoint}), and
+ * <p>A backup pins logs with hard links ({@link io.herald.persistence.journal.PinnedLogs}), and
  * copies their records.
  */
 package io.herald.persistence.journal;

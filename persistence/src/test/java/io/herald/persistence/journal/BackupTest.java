@@ -345,9 +345,9 @@ class BackupTest {
   void concurrentBackupsAreLimited() throws Exception {
     try (BackedUpStore store = open()) {
       String manifest = store.partition("t").manifest();
-      Deque<Checkpoint> running = new ArrayDeque<>();
-      for (int i = 0; i < Checkpoint.RUNNING_MAX; i++) {
-        running.add(new Checkpoint(store.raw.store()));
+      Deque<PinnedLogs> running = new ArrayDeque<>();
+      for (int i = 0; i < PinnedLogs.RUNNING_MAX; i++) {
+        running.add(new PinnedLogs(store.raw.store()));
         var unused = running.getLast().pin(manifest, 0, 0);
       }
 

@@ -18,15 +18,15 @@ import org.slf4j.LoggerFactory;
  * and a length are enough. A link is instant, uses no space, and survives deletion of the original.
  * Blocking and not thread-safe.
  */
-public final class Checkpoint implements AutoCloseable {
-  private static final Logger LOG = LoggerFactory.getLogger(Checkpoint.class);
+public final class PinnedLogs implements AutoCloseable {
+  private static final Logger LOG = LoggerFactory.getLogger(PinnedLogs.class);
 
   /** Name prefix of the directories that contain a backup's hard links to the store's files. */
   private static final String PREFIX = "backup-";
 
   /**
-   * The most checkpoints with links at a time. A backup takes one per Raft group, so this allows
-   * four concurrent backups on a node with twelve groups.
+   * The most instances with links at a time. A backup takes one per Raft group, so this allows four
+   * concurrent backups on a node with twelve groups.
    */
   static final int RUNNING_MAX = 48;
 
@@ -35,7 +35,7 @@ public final class Checkpoint implements AutoCloseable {
   private long linkCount;
   private boolean hasDirectory;
 
-  public Checkpoint(EmbeddedStore store) {
+  public PinnedLogs(EmbeddedStore store) {
     this.store = store;
     this.links = store.dataDirectory().trash().resolve(RandomName.of(PREFIX));
   }

@@ -15,12 +15,12 @@ import org.slf4j.LoggerFactory;
  * The file {@code DIR/site-id}, which contains a random ID for an independent node. Pipes, which
  * copy messages between sites, use the ID to avoid copying a message back to its origin.
  */
-public final class DirectoryName {
+public final class SiteIdFile {
   static final String FILE = "site-id";
 
-  private static final Logger LOG = LoggerFactory.getLogger(DirectoryName.class);
+  private static final Logger LOG = LoggerFactory.getLogger(SiteIdFile.class);
 
-  private DirectoryName() {}
+  private SiteIdFile() {}
 
   /**
    * Reads or creates the site ID of a locked data directory. Each restore changes the ID, so that

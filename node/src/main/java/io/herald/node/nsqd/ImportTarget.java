@@ -8,7 +8,7 @@ import io.herald.broker.imports.ImportService.Target;
 import java.io.IOException;
 
 /** An {@link ImportService}, in this process or behind HTTP. Each call blocks. */
-public interface Destination {
+public interface ImportTarget {
   /** A failure after which the same call may succeed. */
   final class Unavailable extends IOException {
     private static final long serialVersionUID = 1L;
