@@ -93,7 +93,7 @@ public final class BrokerProcess implements AutoCloseable {
     broker.signalTerminate();
   }
 
-  /** Sends SIGSTOP, which freezes the process until {@link #resume}. */
+  /** Sends SIGSTOP, which suspends the process until {@link #resume}. */
   public void pause() throws Exception {
     broker.pause();
   }

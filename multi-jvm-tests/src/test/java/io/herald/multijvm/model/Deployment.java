@@ -59,7 +59,7 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
     void stop(boolean isKill);
 
     /** Suspends the process for a while, which can outlast its leadership. */
-    void freeze(Duration span) throws Exception;
+    void suspend(Duration span) throws Exception;
   }
 
   final Store store;

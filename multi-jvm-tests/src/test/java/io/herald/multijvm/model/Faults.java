@@ -34,7 +34,7 @@ final class Faults {
           "crash",
           "restart",
           "kill",
-          "freeze",
+          "suspend",
           "grow",
           "repair",
           "/cluster/remove",
@@ -96,9 +96,9 @@ final class Faults {
           stop(List.of(run.node(step)), true);
         }
       }
-      case "freeze" -> {
-        Call call = run.history.trouble("freeze");
-        run.node(step).freeze(Duration.ofMillis(step.number("millis", 1000)));
+      case "suspend" -> {
+        Call call = run.history.trouble("suspend");
+        run.node(step).suspend(Duration.ofMillis(step.number("millis", 1000)));
         run.end(call, Outcome.OK);
       }
       case "grow" -> grow();

@@ -36,7 +36,7 @@ final class Generator {
 
   private static final Pattern NODE_FAULT =
       Pattern.compile(
-          "^(crash|power-cut|restart|kill|freeze|isolate|transfer|grow|repair|/cluster/)");
+          "^(crash|power-cut|restart|kill|suspend|isolate|transfer|grow|repair|/cluster/)");
   private static final String KEY = "{key=k1|key=k1|key=k2|key=k3|}";
   private static final String POISON = "{poison=true|}";
   private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
@@ -260,7 +260,7 @@ final class Generator {
               "crashes",
               30,
               "",
-              "{crash|crash|crash all=true|restart|kill|freeze millis={500|4000}}"),
+              "{crash|crash|crash all=true|restart|kill|suspend millis={500|4000}}"),
           new Feature(
               "membership",
               100,
@@ -312,7 +312,7 @@ final class Generator {
               Store.SIMULATED_CLUSTER::equals,
               "",
               List.of(
-                  "{transfer|transfer|isolate millis={500|3000|8000}|isolate links={in|out|one} millis={3000|8000}|freeze millis={1000|6000}}")),
+                  "{transfer|transfer|isolate millis={500|3000|8000}|isolate links={in|out|one} millis={3000|8000}|suspend millis={1000|6000}}")),
           new Feature(
               "bad-links",
               40,

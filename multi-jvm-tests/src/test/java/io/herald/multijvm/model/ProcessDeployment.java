@@ -141,7 +141,7 @@ final class ProcessDeployment extends Deployment<ProcessDeployment.NodeProcess> 
     }
 
     @Override
-    public void freeze(Duration span) throws Exception {
+    public void suspend(Duration span) throws Exception {
       ChildProcess running = process;
       running.pause();
       Await.pass(span);

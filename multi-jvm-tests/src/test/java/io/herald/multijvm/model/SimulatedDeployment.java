@@ -192,12 +192,12 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     }
 
     @Override
-    public void freeze(Duration span) {
+    public void suspend(Duration span) {
       Host host = process.host;
-      host.freeze();
+      host.suspend();
       clients.pause(span.toNanos());
-      host.thaw();
-      disturb("freeze", 0, LATE.toMillis());
+      host.resume();
+      disturb("suspend", 0, LATE.toMillis());
     }
   }
 

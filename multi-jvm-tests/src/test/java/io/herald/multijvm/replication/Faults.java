@@ -77,7 +77,7 @@ final class Faults {
     always("crash at a disk operation", machine -> machine.disk.crashAt(random.nextInt(1, 40)));
     always("power cut", this::cutPower);
     always("power cut of all nodes", machine -> cluster.machines.forEach(this::cutPower));
-    always("freeze", machine -> freeze(machine, duration()));
+    always("suspend", machine -> suspend(machine, duration()));
     always("stalled disk", machine -> machine.disk.stall(lasting(duration())));
     always("slow disk", this::slowDown);
     always("one-way cut", machine -> cut(machine, cluster.any(cluster.machines), duration()));
@@ -274,7 +274,7 @@ final class Faults {
     }
     cluster.machines.stream()
         .filter(it -> it.address.equals(target))
-        .forEach(it -> cluster.client.after(0, () -> freeze(it, 6 * SECOND)));
+        .forEach(it -> cluster.client.after(0, () -> suspend(it, 6 * SECOND)));
   }
 
   boolean isActive() {
@@ -333,11 +333,11 @@ final class Faults {
     machine.disk.cutPower();
   }
 
-  private void freeze(Machine machine, long nanos) {
-    if (machine.isAlive() && machine.frozenUntil < cluster.now()) {
-      machine.node.host.freeze();
-      machine.frozenUntil = cluster.now() + nanos;
-      undo(nanos, machine.node.host::thaw);
+  private void suspend(Machine machine, long nanos) {
+    if (machine.isAlive() && machine.suspendedUntil < cluster.now()) {
+      machine.node.host.suspend();
+      machine.suspendedUntil = cluster.now() + nanos;
+      undo(nanos, machine.node.host::resume);
     }
   }
 

@@ -18,7 +18,7 @@ final class Machine {
   StoreNode node; // the latest process; null before the first
   RaftMember member; // null until Raft has started on this disk
   long downUntil;
-  long frozenUntil;
+  long suspendedUntil;
   boolean hasQuarantined;
 
   /** Whether its disk has ever failed or lost data, so that it may report damage. */
@@ -40,7 +40,7 @@ final class Machine {
     return node != null && node.host.isAlive();
   }
 
-  /** Whether its process has started Raft, and is not frozen. */
+  /** Whether its process has started Raft, and is not suspended. */
   boolean isRunning() {
     return node != null && node.host.isRunning() && node.hasStarted;
   }

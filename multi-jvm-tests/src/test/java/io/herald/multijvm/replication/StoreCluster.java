@@ -268,7 +268,7 @@ final class StoreCluster {
     boolean resigns = !to.contains(caller.member) && !caller.node.raft.has(id);
     if (from.stream().map(RaftMember::node).distinct().count() > to.size()
         && !resigns
-        && now() - caller.frozenUntil > STALE
+        && now() - caller.suspendedUntil > STALE
         && ledger.group(id).isPresent()) {
       count("removal of a replica");
       running().forEach(this::observeReplicas);

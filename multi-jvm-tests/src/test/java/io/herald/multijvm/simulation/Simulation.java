@@ -481,7 +481,7 @@ public final class Simulation {
     private final NodeClock clock = new NodeClock(() -> EPOCH_NANOS + now, () -> now);
     private final Map<String, Lane> lanes = new HashMap<>();
     private boolean isAlive = true;
-    private List<Event> postponed; // null unless it is frozen
+    private List<Event> postponed; // null unless it is suspended
 
     public Host(String name, long heapBytes) {
       this.name = name;
@@ -570,7 +570,7 @@ public final class Simulation {
       return describeBlocked(on -> on == this);
     }
 
-    /** Whether it is alive and not frozen. */
+    /** Whether it is alive and not suspended. */
     public boolean isRunning() {
       return isAlive && postponed == null;
     }
@@ -588,11 +588,11 @@ public final class Simulation {
     }
 
     /** Suspends the process, as SIGSTOP does. */
-    public void freeze() {
+    public void suspend() {
       postponed = postponed == null ? new ArrayList<>() : postponed;
     }
 
-    public void thaw() {
+    public void resume() {
       for (Event event : postponed == null ? List.<Event>of() : postponed) {
         event.nanos = now;
         event.sequence = sequence++;
