@@ -16,7 +16,7 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
   final long deadline;
   final boolean isAwaited; // the sender is blocked on it, and the future is not shared
   final TopicKey key; // null without a partition key
-  Producer.Broker broker; // null while stranded; guarded by the producer's lock
+  BrokerLink broker; // null while stranded; guarded by the producer's lock
   private final byte[] headers; // as JSON; empty = none
 
   Pending(Publication publication, long deadline, boolean isAwaited) {

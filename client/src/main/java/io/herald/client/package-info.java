@@ -8,5 +8,8 @@
  *            │                   ▲
  *            └──► Discovery ─────┘ broker addresses
  * </pre>
+ *
+ * <p>A producer has three parts, which share one lock. {@code PublishBuffer} accounts for its
+ * messages, {@code BrokerPool} assigns them to brokers, and a {@code BrokerLink} sends them.
  */
 package io.herald.client;
