@@ -33,6 +33,7 @@ import io.herald.broker.shard.BrokerSerializer;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.LoadBalancer;
 import io.herald.common.text.RegexSet;
+import io.herald.node.site.FreezeRules;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -184,25 +185,25 @@ class ModuleRulesTest {
    * Pure logic that is tested with millions of cases. It must not depend on Akka, clocks or
    * threads.
    */
-  private static final String[] PLAIN = {
-    COMMON,
-    PROTOCOL,
-    "io.herald.broker.delivery..",
-    "io.herald.cluster.placement..",
-    "io.herald.persistence.cursor.."
-  };
+  private static final DescribedPredicate<JavaClass> PLAIN =
+      resideInAnyPackage(
+              COMMON,
+              PROTOCOL,
+              "io.herald.broker.delivery..",
+              "io.herald.cluster.placement..",
+              "io.herald.persistence.cursor..")
+          .or(belongToAnyOf(FreezeRules.class));
 
   @ArchTest
   static final ArchRule PLAIN_RULES_KNOW_NO_AKKA_AND_NO_CLOCK =
       noClasses()
-          .that()
-          .resideInAnyPackage(PLAIN)
+          .that(PLAIN)
           .and(not(belongToAnyOf(LoadBalancer.class)))
           .and()
           .haveSimpleNameNotEndingWith("Serializer") // Akka finds it by its type
           .should()
           .dependOnClassesThat()
-          .resideInAnyPackage("akka..", "scala..", "io.netty..")
+          .resideInAnyPackage("akka..", "scala..", "io.netty..", "io.herald.cluster.runtime", HTTP)
           .orShould()
           .dependOnClassesThat()
           .areAssignableTo(Clock.class)
@@ -216,8 +217,7 @@ class ModuleRulesTest {
   @ArchTest
   static final ArchRule THEY_HAVE_NO_THREADS =
       noClasses()
-          .that()
-          .resideInAnyPackage(PLAIN)
+          .that(PLAIN)
           .and(not(belongToAnyOf(LoadBalancer.class)))
           .and()
           .resideOutsideOfPackages(COMMON, PROTOCOL)

@@ -10,6 +10,7 @@ import io.herald.http.NodeStatus.HealthResult;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
+import io.herald.node.site.FreezeRules.Rejection;
 import io.herald.node.site.NodeBackups;
 import io.herald.node.site.SiteAgreement;
 import java.time.Duration;
@@ -108,12 +109,13 @@ record LocalNodeStatus(
 
   @Override
   public CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
-    return site.orElseThrow(LocalNodeStatus::noBackups).backupStored(beganMillis, interval);
+    return withHttpError(
+        site.orElseThrow(LocalNodeStatus::noBackups).backupStored(beganMillis, interval));
   }
 
   @Override
   public CompletionStage<Done> forgetBackups() {
-    return site.orElseThrow(LocalNodeStatus::noBackups).forgetBackups();
+    return withHttpError(site.orElseThrow(LocalNodeStatus::noBackups).forgetBackups());
   }
 
   private static HttpError noBackups() {
@@ -122,17 +124,28 @@ record LocalNodeStatus(
 
   @Override
   public CompletionStage<Done> freeze(boolean isSuperseded) {
-    return site.orElseThrow(this::cannotFreeze).freeze(isSuperseded);
+    return withHttpError(site.orElseThrow(this::cannotFreeze).freeze(isSuperseded));
   }
 
   @Override
   public CompletionStage<Done> unfreeze(boolean isConfirmed) {
-    return site.orElseThrow(this::cannotFreeze).unfreeze(isConfirmed);
+    return withHttpError(site.orElseThrow(this::cannotFreeze).unfreeze(isConfirmed));
   }
 
   @Override
   public OptionalLong completedFreeze() {
     return site.map(SiteAgreement::completedFreeze).orElse(OptionalLong.empty());
+  }
+
+  private static CompletionStage<Done> withHttpError(CompletionStage<Done> request) {
+    return request.exceptionallyCompose(
+        failure -> {
+          if (HttpError.rootOf(failure) instanceof Rejection rejection) {
+            int status = rejection.reason() == Rejection.Reason.CONFIRMATION_REQUIRED ? 409 : 503;
+            throw new HttpError(status, rejection.reason().name(), rejection.getMessage());
+          }
+          return request;
+        });
   }
 
   private HttpError cannotFreeze() {

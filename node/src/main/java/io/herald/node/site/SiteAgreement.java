@@ -1,14 +1,10 @@
 package io.herald.node.site;
 
-import static java.util.Comparator.comparing;
-import static java.util.function.Predicate.not;
-
 import akka.Done;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.request.BrokerException;
-import io.herald.broker.request.DiscardPolicy;
 import io.herald.cluster.membership.SiteState;
 import io.herald.cluster.membership.SiteState.Phase;
 import io.herald.cluster.membership.SiteState.Report;
@@ -18,15 +14,15 @@ import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.config.Endpoint;
 import io.herald.http.response.ClusterResponse;
-import io.herald.http.response.HttpError;
+import io.herald.node.site.FreezeRules.Local;
+import io.herald.node.site.FreezeRules.Rejection;
+import io.herald.node.site.FreezeRules.Rejection.Reason;
 import io.herald.node.store.NodeStore;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.serialization.Json;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -40,10 +36,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores the {@link SiteState} in {@code DIR/site-state.json}, applies it to the broker, and shares
- * it with the other nodes of a replicated store in heartbeats. Thread-safe; no method blocks.
- *
- * <p>A freeze needs the confirmation of every node, not only of a majority. A node that does not
- * know of the freeze could be elected later, and would accept publishes.
+ * it with the other nodes of a replicated store in heartbeats. {@link FreezeRules} makes the
+ * decisions. A request may fail with a {@link Rejection}. Thread-safe; no method blocks.
  */
 public final class SiteAgreement {
   private static final Logger LOG = LoggerFactory.getLogger(SiteAgreement.class);
@@ -59,10 +53,7 @@ public final class SiteAgreement {
   private final Endpoint self;
 
   // Guarded by this.
-  private SiteState state;
-  private SiteState saved;
-  private long confirmed;
-  private Optional<String> pending = Optional.empty();
+  private Local own;
   private Map<Endpoint, Report> others = Map.of();
   private LocalBroker broker; // null until it has started
   private boolean isWorking;
@@ -75,8 +66,7 @@ public final class SiteAgreement {
         store.replication().isPresent()
             ? Endpoint.parse(NodeActors.endpoint(system.address()))
             : new Endpoint("localhost", 0); // only a key; such a node may have no cluster address
-    this.saved = read(file);
-    this.state = saved;
+    this.own = Local.startingFrom(read(file));
   }
 
   private static SiteState read(Path file) throws IOException {
@@ -91,86 +81,84 @@ public final class SiteAgreement {
   /** Applies the state to the broker. Call this before the broker starts any topic. */
   public synchronized void applyTo(LocalBroker started) {
     broker = started;
-    log(Phase.OPEN, state.phase());
+    log(Phase.OPEN, own.state().phase());
     update(same -> same);
   }
 
   synchronized Report report() {
-    return new Report(state, confirmed, pending);
+    return own.report();
   }
 
   /** Called periodically with the reports of all other reachable nodes. */
   synchronized void received(Map<Endpoint, Report> reports) {
     others = reports;
-    update(own -> reports.values().stream().map(Report::state).reduce(own, SiteState::merge));
+    update(same -> same);
   }
 
   // ---- requests
 
   /** See {@link io.herald.http.NodeStatus#freeze}. */
   public synchronized CompletionStage<Done> freeze(boolean isSuperseded) {
-    requireMajority();
+    Optional<Rejection> rejection = rules().freezeRejection();
+    if (rejection.isPresent()) {
+      return CompletableFuture.failedStage(rejection.get());
+    }
     update(isSuperseded ? SiteState::superseding : SiteState::freezing);
-    long supersededStep = state.supersededStep();
+    long superseded = own.state().supersededStep();
     return await(
-        "FREEZE_PENDING",
+        Reason.FREEZE_PENDING,
         "the freeze is not complete yet",
-        () -> freezePending().or(() -> unsaved(saved.supersededStep() < supersededStep)),
+        () -> rules().freezePending().or(() -> unsaved(own.saved().supersededStep() < superseded)),
         0);
   }
 
   /** See {@link io.herald.http.NodeStatus#unfreeze}. */
   public synchronized CompletionStage<Done> unfreeze(boolean isConfirmed) {
-    requireMajority();
-    if (state.hasStandbyTakenOver() && !isConfirmed) {
-      throw new HttpError(
-          409,
-          "CONFIRMATION_REQUIRED",
-          "a standby has been promoted, so both sites would accept publishes and deliver the same messages"
-              + DiscardPolicy.UNCONFIRMED);
+    Optional<Rejection> rejection = rules().unfreezeRejection(isConfirmed);
+    if (rejection.isPresent()) {
+      return CompletableFuture.failedStage(rejection.get());
     }
     update(SiteState::unfrozen);
-    long step = state.step();
+    long step = own.state().step();
     return await(
-        "UNFREEZE_PENDING",
+        Reason.UNFREEZE_PENDING,
         "the site is not completely unfrozen yet",
-        () -> minorityReason().or(() -> unconfirmed(reports().keySet(), step)),
+        () -> rules().unfreezePending(step),
         0);
   }
 
   public synchronized CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
-    return changeBackup(own -> own.backedUp(beganMillis, interval.toMillis(), NodeClock.millis()));
+    return changeBackup(
+        state -> state.backedUp(beganMillis, interval.toMillis(), NodeClock.millis()));
   }
 
   public synchronized CompletionStage<Done> forgetBackups() {
-    return changeBackup(own -> own.withoutBackup(NodeClock.millis()));
+    return changeBackup(state -> state.withoutBackup(NodeClock.millis()));
   }
 
   /** Waits only for this node's disk. The other nodes learn of the change within a second. */
   private CompletionStage<Done> changeBackup(UnaryOperator<SiteState> change) {
     update(change);
-    long version = state.backup().version();
+    long version = own.state().backup().version();
     return await(
-        "NOT_AVAILABLE",
+        Reason.NOT_AVAILABLE,
         "the time of the backup is not stored yet",
-        () -> unsaved(saved.backup().version() < version),
+        () -> unsaved(own.saved().backup().version() < version),
         0);
   }
 
   private Optional<String> unsaved(boolean isUnsaved) {
-    return isUnsaved ? pending.or(() -> Optional.of("the disk is slow")) : Optional.empty();
+    return isUnsaved ? own.pending().or(() -> Optional.of("the disk is slow")) : Optional.empty();
   }
 
-  /** Empty without a majority, because the other nodes may have ended the freeze. */
+  /** The step of the freeze, if it is complete and this node reaches a majority. */
   public synchronized OptionalLong completedFreeze() {
-    return state.phase() == Phase.FROZEN && minorityReason().isEmpty()
-        ? OptionalLong.of(state.step())
-        : OptionalLong.empty();
+    return rules().completedFreeze();
   }
 
   /** Why clients should not use this node; empty unless a freeze has been started. */
   public synchronized Optional<String> frozenBecause() {
-    return switch (state.phase()) {
+    return switch (own.state().phase()) {
       case OPEN -> Optional.empty();
       case DRAINING, SEALING -> Optional.of("the site is being frozen");
       case FROZEN -> Optional.of("the site is frozen");
@@ -178,20 +166,20 @@ public final class SiteAgreement {
   }
 
   public synchronized ClusterResponse.Site describe() {
-    boolean isOn = state.phase() != Phase.OPEN;
-    long began = state.backup().beganMillis();
+    boolean isOn = own.state().phase() != Phase.OPEN;
+    long began = own.state().backup().beganMillis();
     var backup =
         new ClusterResponse.Backup(
-            began, Math.max(0, NodeClock.millis() - began), state.backup().intervalMillis());
+            began, Math.max(0, NodeClock.millis() - began), own.state().backup().intervalMillis());
     return new ClusterResponse.Site(
         isOn,
-        state.hasStandbyTakenOver(),
-        isOn ? freezePending() : Optional.empty(),
+        own.state().hasStandbyTakenOver(),
+        isOn ? rules().freezePending() : Optional.empty(),
         Optional.of(backup).filter(any -> began > 0));
   }
 
   private CompletionStage<Done> await(
-      String code, String what, Supplier<Optional<String>> obstacle, int polls) {
+      Reason reason, String what, Supplier<Optional<String>> obstacle, int polls) {
     Optional<String> left;
     synchronized (this) {
       left = obstacle.get();
@@ -199,91 +187,31 @@ public final class SiteAgreement {
     if (left.isEmpty()) {
       return CompletableFuture.completedStage(Done.getInstance());
     } else if (polls == POLLS_MAX) {
-      return CompletableFuture.failedStage(new HttpError(503, code, what + ": " + left.get()));
+      return CompletableFuture.failedStage(new Rejection(reason, what + ": " + left.get()));
     }
     return NodeRuntime.current()
         .completeAfter(POLL_INTERVAL, new CompletableFuture<>(), Done.getInstance())
-        .thenCompose(later -> await(code, what, obstacle, polls + 1));
-  }
-
-  /** A node that is cut off may have an outdated state, and its change could take effect late. */
-  private void requireMajority() {
-    minorityReason()
-        .ifPresent(
-            reason -> {
-              throw new HttpError(503, "NOT_AVAILABLE", reason);
-            });
-  }
-
-  private Optional<String> minorityReason() {
-    Set<Endpoint> members = members();
-    long heard = members.stream().filter(reports()::containsKey).count();
-    if (members.isEmpty()) {
-      return Optional.of("the cluster is starting");
-    }
-    return 2 * heard > members.size()
-        ? Optional.empty()
-        : Optional.of("this node reaches no majority of the nodes; see herald cluster status");
-  }
-
-  private Set<Endpoint> members() {
-    return store.replication().isPresent() ? store.members() : Set.of(self);
-  }
-
-  private Map<Endpoint, Report> reports() {
-    Map<Endpoint, Report> all = new HashMap<>(others);
-    all.put(self, report());
-    return all;
+        .thenCompose(later -> await(reason, what, obstacle, polls + 1));
   }
 
   // ---- agreement
 
-  /** What the freeze waits for; empty once it is complete. */
-  private Optional<String> freezePending() {
-    if (state.phase() == Phase.OPEN) {
-      return Optional.of("the site has been unfrozen");
-    } else if (state.phase() == Phase.FROZEN) {
-      return Optional.empty();
-    } else if (members().isEmpty()) {
-      return minorityReason();
-    }
-    Set<Endpoint> nodes = new HashSet<>(members());
-    nodes.addAll(reports().keySet()); // a node that is being removed may still lead a group
-    return unconfirmed(nodes, state.step());
-  }
-
-  /** Explains one of the nodes that have not confirmed the step, and prefers a silent one. */
-  private Optional<String> unconfirmed(Set<Endpoint> nodes, long step) {
-    Map<Endpoint, Report> reports = reports();
-    Optional<Endpoint> silent = nodes.stream().filter(not(reports::containsKey)).findFirst();
-    if (silent.isPresent()) {
-      return Optional.of(
-          "node %s is unreachable or runs an older version; start, upgrade or remove it"
-              .formatted(silent.get()));
-    }
-    return nodes.stream()
-        .filter(node -> reports.get(node).confirmed() < step)
-        .min(comparing((Endpoint node) -> reports.get(node).pending().isEmpty()))
-        .map(node -> explanation(node, reports.get(node)));
-  }
-
-  private String explanation(Endpoint node, Report report) {
-    String reason = report.pending().orElse("its confirmation is pending");
-    return store.replication().isPresent() ? "on node " + node + " " + reason : reason;
+  private FreezeRules rules() {
+    boolean isReplicated = store.replication().isPresent();
+    Set<Endpoint> members = isReplicated ? store.members() : Set.of(self);
+    return new FreezeRules(self, own, members, others, isReplicated);
   }
 
   private void update(UnaryOperator<SiteState> change) {
-    Phase before = state.phase();
-    state = change.apply(state);
-    if (state.phase() != Phase.OPEN && freezePending().isEmpty()) {
-      state = state.advanced();
-    }
+    Phase before = own.state().phase();
+    own = own.with(change.apply(own.state()));
+    own = rules().next();
     if (broker == null) {
       return;
     }
-    broker.freeze().enter(state.phase());
-    log(before, state.phase());
-    if (!isWorking && hasWork()) {
+    broker.freeze().enter(own.state().phase());
+    log(before, own.state().phase());
+    if (!isWorking && own.hasWork()) {
       isWorking = true;
       system.dispatchers().lookup(DispatcherSelector.blocking()).execute(this::work);
     }
@@ -301,38 +229,35 @@ public final class SiteAgreement {
 
   // ---- this node's part
 
-  private boolean hasWork() {
-    return !saved.equals(state) || confirmed < state.step();
-  }
-
   /** Stores and confirms the current state, or retries later. Blocks; calls do not overlap. */
   private void work() {
     if (system.getWhenTerminated().toCompletableFuture().isDone()) {
       return; // the data directory may no longer be locked
     }
-    SiteState current = report().state();
     Optional<String> obstacle;
     try {
-      save(current);
-      obstacle = unfinishedWork(current.phase());
+      obstacle = unfinishedWork(save().phase());
     } catch (IOException | RuntimeException failure) {
       obstacle =
           Optional.of(
               "a write has failed: " + FileErrors.describe(BrokerException.unwrap(failure)));
     }
-    worked(current, obstacle);
+    worked(obstacle);
   }
 
-  private void save(SiteState current) throws IOException {
+  /** Returns the state that is now on the disk. */
+  private SiteState save() throws IOException {
+    Local current;
     synchronized (this) {
-      if (current.equals(saved)) {
-        return;
+      current = own;
+    }
+    if (current.toStore().isPresent()) {
+      Json.writeFile(file, current.state());
+      synchronized (this) {
+        own = own.stored(current.state());
       }
     }
-    Json.writeFile(file, current);
-    synchronized (this) {
-      saved = current;
-    }
+    return current.state();
   }
 
   private Optional<String> unfinishedWork(Phase phase) {
@@ -346,13 +271,12 @@ public final class SiteAgreement {
     return work;
   }
 
-  private synchronized void worked(SiteState current, Optional<String> obstacle) {
-    pending = obstacle;
+  private synchronized void worked(Optional<String> obstacle) {
+    own = own.checked(obstacle);
     if (obstacle.isPresent()) {
       var blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
       var unused = system.scheduler().scheduleOnce(POLL_INTERVAL, this::work, blocking);
     } else {
-      confirmed = current.step();
       isWorking = false;
       update(same -> same);
     }
