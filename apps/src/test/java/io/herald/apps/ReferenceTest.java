@@ -225,9 +225,8 @@ class ReferenceTest {
       }
     }
     addMetrics(rows, ROOT.resolve("tools/src/main/java/io/herald/tools/PipeRun.java"));
-    addMetrics(
-        rows, ROOT.resolve("apps/src/main/java/io/herald/apps/backup/ContinuousBackup.java"));
-    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/backup/Standby.java"));
+    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/backup/FollowerOutput.java"));
+    addMetrics(rows, ROOT.resolve("apps/src/main/java/io/herald/apps/backup/StandbyOutput.java"));
     for (Count count : Count.CHANNEL_COUNTERS) {
       String name = "herald_channel_" + count.label() + "_messages";
       addMetric(rows, name, "counter", "", count.description());

@@ -9,10 +9,12 @@ import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.backup.BackupStream;
+import io.herald.persistence.backup.ContinuousBackup;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
+import io.herald.persistence.backup.StopRequest;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.tools.MetricsServer;
 import io.herald.tools.StopSignals;
@@ -101,7 +103,7 @@ public final class BackupCommand implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws NodeException, InterruptedException {
+  public Integer call() throws NodeException {
     checkOptions();
     try {
       boolean isDestination = follows || DestinationOptions.isDestination(location);
@@ -171,16 +173,20 @@ public final class BackupCommand implements Callable<Integer> {
         flags);
   }
 
-  private void follow() throws IOException, InterruptedException {
+  private void follow() throws IOException {
     NodeClient client = node.client();
     StopSignals signals = StopSignals.install();
     Optional<MetricsServer> metrics = follow.serveMetrics();
     try (Destination destination = destinations.create(location)) {
       Duration every = interval == null ? INTERVAL_DEFAULT : interval;
-      var backup = new ContinuousBackup(client, destination, every, Optional.ofNullable(keep), err);
-      metrics.ifPresent(backup::addMetrics);
-      signals.started();
-      backup.follow(signals);
+      var output = new FollowerOutput(destination.location(), every, client::useNextNode, err);
+      var backup =
+          new ContinuousBackup(
+              new RemoteSite(client), destination, every, Optional.ofNullable(keep), output);
+      metrics.ifPresent(server -> output.addMetrics(server, backup));
+      var stop = new StopRequest();
+      signals.started(stop::request);
+      backup.follow(stop);
     } finally {
       metrics.ifPresent(MetricsServer::close);
     }
@@ -189,9 +195,10 @@ public final class BackupCommand implements Callable<Integer> {
   private List<String> storePoint() throws IOException {
     NodeClient client = node.client();
     try (Destination destination = destinations.create(location)) {
+      var output = new FollowerOutput(destination.location(), Duration.ZERO, () -> {}, err);
       return new ContinuousBackup(
-              client, destination, Duration.ZERO, Optional.ofNullable(keep), err)
-          .storeOne();
+              new RemoteSite(client), destination, Duration.ZERO, Optional.ofNullable(keep), output)
+          .storeOne(BackupText.progress("saved", err), err::println);
     }
   }
 
@@ -205,7 +212,8 @@ public final class BackupCommand implements Callable<Integer> {
     } else {
       result = save(Path.of(location).toAbsolutePath());
       if (topics.isEmpty() && result.damage().isEmpty()) {
-        ContinuousBackup.reportStored(node.client(), result.point().beganMillis(), Duration.ZERO)
+        new RemoteSite(node.client())
+            .reportStored(result.point().beganMillis(), Duration.ZERO)
             .ifPresent(err::println);
       }
     }

@@ -12,6 +12,8 @@ import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.backup.Restore;
 import io.herald.persistence.backup.RestoredArchive;
+import io.herald.persistence.backup.Standby;
+import io.herald.persistence.backup.StopRequest;
 import io.herald.persistence.journal.FileErrors;
 import io.herald.tools.MetricsServer;
 import io.herald.tools.StopSignals;
@@ -103,7 +105,7 @@ public final class RestoreCommand implements Callable<Integer> {
   }
 
   @Override
-  public Integer call() throws NodeException, InterruptedException {
+  public Integer call() throws NodeException {
     checkOptions();
     Optional<Instant> time = time();
     try (RestoredArchive opened = archiveOptions.openToRestore()) {
@@ -114,7 +116,7 @@ public final class RestoreCommand implements Callable<Integer> {
       }
       try (Destination destination = destinations.open(location)) {
         if (follows || promotes) {
-          return end(asStandby(new Standby(destination, dataPath, archive, err)));
+          return end(asStandby(destination));
         }
         PointKey point = destination.select(time);
         destination.checkFormat(point);
@@ -220,16 +222,19 @@ public final class RestoreCommand implements Callable<Integer> {
     return damage.isEmpty() ? 0 : 1;
   }
 
-  private PointCheck.Result asStandby(Standby standby) throws IOException, InterruptedException {
+  private PointCheck.Result asStandby(Destination destination) throws IOException {
+    var output = new StandbyOutput(dataPath, err);
+    var standby = new Standby(destination, dataPath, archive, output);
     if (promotes) {
-      return standby.promote();
+      return standby.promote(BackupText.progress("restored", err));
     }
     StopSignals signals = StopSignals.install();
     Optional<MetricsServer> metrics = follow.serveMetrics();
     try {
-      metrics.ifPresent(standby::addMetrics);
-      signals.started();
-      return standby.follow(signals);
+      metrics.ifPresent(output::addMetrics);
+      var stop = new StopRequest();
+      signals.started(stop::request);
+      return standby.follow(stop);
     } finally {
       metrics.ifPresent(MetricsServer::close);
     }

@@ -43,6 +43,7 @@ final class Faults {
           "restore",
           "follow",
           "kill-follower",
+          "second-follower",
           "kill-standby",
           "small-disk",
           "archive",

@@ -429,6 +429,8 @@ final class Generator {
               FOLLOW + ";wait millis=600",
               FOLLOW
                   + ";kill-follower write={1|2|3|4|5|7|11} {expiry=true|};wait millis={300|2500}",
+              FOLLOW
+                  + ";second-follower request={0|0|1|2|3|4|5|6|7|9|12|17} millis={1000|4000|4000|7000} {suspend=true|};wait millis={300|2500}",
               FOLLOW + ";kill-standby write={1|2|3|5|8|13|21|34|55}",
               DEAD_LETTERS_DURING_POINTS,
               "{restore point={0|0|1|5};" + FOLLOW + "|" + DEAD_LETTERS_DURING_POINTS + "}"));

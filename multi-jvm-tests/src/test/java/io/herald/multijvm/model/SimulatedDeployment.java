@@ -350,6 +350,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       case "old-counters" -> world.beforeStoring = UnaryOperator.identity();
       case "follow" -> follow(step);
       case "kill-follower" -> Optional.ofNullable(follower).ifPresent(its -> its.killAt(step));
+      case "second-follower" ->
+          Optional.ofNullable(follower).ifPresent(its -> its.startSecond(step));
       case "kill-standby" ->
           Optional.ofNullable(follower)
               .ifPresent(its -> its.standby.killAt(step.number("write", 1)));

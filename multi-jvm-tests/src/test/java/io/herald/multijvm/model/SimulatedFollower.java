@@ -6,41 +6,38 @@ import io.herald.multijvm.simulation.MemoryStore;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.backup.BackupException;
+import io.herald.persistence.backup.BackupWriter;
+import io.herald.persistence.backup.ContinuousBackup;
 import io.herald.persistence.backup.Destination;
-import io.herald.persistence.backup.Follower;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
-import io.herald.persistence.backup.Position;
-import java.io.ByteArrayInputStream;
+import io.herald.persistence.backup.StopRequest;
 import java.io.IOException;
-import java.io.InputStream;
 import java.time.Duration;
-import java.util.HexFormat;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /**
- * Runs the real {@link Follower} in the background, as {@code herald backup --follow} under a
- * supervisor does. A {@link SimulatedStandby} checks each point. The step {@code follow} has these
+ * Runs the real {@link ContinuousBackup} in the background, as {@code herald backup --follow} under
+ * a supervisor does, and injects its faults. A {@link PointAudit} checks each point, a {@link
+ * LeaseCheck} each write, and a {@link SimulatedStandby} follows. The step {@code follow} has these
  * options:
  *
  * <pre>
- * points     how many attempts it makes before it waits for the next such step
- * interval   the pause between them, in milliseconds
+ * points     how many requests for a point are passed on; the next one waits for another such step
+ * interval   the time between two points, in milliseconds, for processes that start from now on
  * keep       how long points are kept, in milliseconds; the first step decides
  * failing    the percentage of requests to the destination and of streams that fail
  * slow       how long a node may pause within a capture, in milliseconds
  * </pre>
  */
 final class SimulatedFollower {
-  private static final Duration RETRY = Duration.ofMillis(300);
-
-  /** Longer than any change of an earlier process takes to arrive. */
+  /** Longer than any change of an earlier process takes to arrive, unless it is stalled. */
   private static final Duration STARTUP = Duration.ofMillis(30);
 
   final SimulatedStandby standby;
@@ -48,18 +45,18 @@ final class SimulatedFollower {
   private final Run run;
   private final Tally situations;
   private final Duration keep;
+  private final PointAudit audit;
+  private final LeaseCheck leases;
   private final Host clients = Host.running();
   private final Simulation simulation = clients.simulation();
   private final NavigableMap<String, byte[]> objects = new TreeMap<>();
-  private CompletableFuture<Void> resumed = new CompletableFuture<>();
-  private Host host; // null until the first step
-  private Duration interval;
-  private int attemptsLeft;
-  private int failingPercent;
-  private int node;
+  private final List<FollowerRun> running = new ArrayList<>();
+  private Step settings; // the latest follow
+  private Step stall; // the second-follower that has yet to take effect; null if there is none
+  private int requestsToStall;
   private int changesToKill; // 0 = never
   private boolean killsOnlyInExpiry;
-  private boolean isExpiring;
+  private int changesInFlight;
   private long newestBegan;
   private String problem = "";
 
@@ -67,177 +64,265 @@ final class SimulatedFollower {
     this.run = run;
     this.situations = situations;
     this.keep = Duration.ofMillis(first.number("keep", 3_600_000));
-    this.standby = new SimulatedStandby(run, situations, keep);
+    this.audit = new PointAudit(run, situations, keep);
+    this.leases = new LeaseCheck(run, situations);
+    this.standby = new SimulatedStandby(run, situations, objects);
   }
 
   /** Runs the step {@code follow}, which returns at once. */
   void follow(Step step) {
-    attemptsLeft = step.number("points", 1);
-    interval = Duration.ofMillis(step.number("interval", 100));
-    failingPercent = step.number("failing", 0);
-    node = step.number("node", 0);
-    resumed.complete(null);
-    if (host == null) {
+    settings = step;
+    running.forEach(FollowerRun::proceed);
+    if (running.isEmpty()) {
       start();
     }
   }
 
   /**
-   * Kills the process during its Nth next {@code write} or deletion, which may still take effect.
-   * With {@code expiry=true}, only those during an expiry count.
+   * Kills a process during its Nth next {@code write} or deletion, which may still take effect.
+   * With {@code expiry=true}, only deletions count.
    */
   void killAt(Step step) {
     changesToKill = step.number("write", 1);
     killsOnlyInExpiry = step.is("expiry");
   }
 
-  private void start() {
-    isExpiring = false;
-    host = simulation.new Host("follower", 64 << 20);
-    host.after(STARTUP.toNanos(), this::takePoints);
+  /**
+   * Starts a second process on the destination, unless there is one. With {@code request=N}, it
+   * starts when the first one stalls for {@code millis} at its Nth next request to the destination.
+   * That request arrives so much later, or with {@code suspend=true}, the process is suspended.
+   */
+  void startSecond(Step step) {
+    if (running.size() == 1) {
+      requestsToStall = step.number("request", 0);
+      stall = requestsToStall > 0 ? step : null;
+      if (stall == null) {
+        start();
+      }
+    }
   }
 
-  private void takePoints() {
-    var follower = new Follower(new FaultyStore().open(), interval, Optional.of(keep));
-    while (true) {
-      if (attemptsLeft == 0) {
+  private void start() {
+    var process = new FollowerRun();
+    running.add(process);
+    process.proceed();
+    process.host.after(STARTUP.toNanos(), process::follow);
+  }
+
+  /** One process, from its start to its end. */
+  private final class FollowerRun implements ContinuousBackup.Listener {
+    final Host host = simulation.new Host("follower", 64 << 20);
+    final LeaseCheck.Writer lease = leases.new Writer(host);
+    final SimulatedSite site =
+        new SimulatedSite(run, situations, this::awaitTurn, this::receivedBytes);
+    CompletableFuture<Void> resumed = new CompletableFuture<>();
+    int requestsLeft;
+    boolean hasStored;
+
+    void proceed() {
+      requestsLeft = settings.number("points", 1);
+      site.node = settings.number("node", 0);
+      resumed.complete(null);
+    }
+
+    void awaitTurn() {
+      if (requestsLeft == 0) {
         resumed = new CompletableFuture<>();
         host.await(resumed);
       }
-      attemptsLeft--;
+      requestsLeft--;
+    }
+
+    int receivedBytes(int bytes) {
+      return failsNow() ? simulation.random().nextInt(bytes) : bytes;
+    }
+
+    void follow() {
+      Duration interval = Duration.ofMillis(settings.number("interval", 100));
       try {
-        Follower.Stored stored = follower.takePoint(this::open, Progress.NONE);
-        run.note("the follower has " + stored);
-        newestBegan = stored.key().beganMillis();
-        if (!isExpiring && follower.isExpiryDue()) {
-          isExpiring = true;
-          host.after(
-              simulation.delay(1000) + simulation.oneOf(0, 1) * interval.toNanos(),
-              () -> expire(follower));
-        }
-        host.pause(interval.toNanos());
+        new ContinuousBackup(site, new FaultyStore(this).open(), interval, Optional.of(keep), this)
+            .follow(new StopRequest());
       } catch (IOException failure) {
-        failed("store a point", failure);
-        node++;
-        host.pause(RETRY.toNanos());
+        note("continue", failure);
+        situations.count(hasStored ? "replaced follower exits" : "second follower exits", true);
+        running.remove(this);
+        if (running.isEmpty()) {
+          start();
+        }
+        host.kill();
       }
     }
-  }
 
-  private void expire(Follower follower) {
-    try {
-      follower.expire();
-    } catch (IOException failure) {
-      failed("expire points", failure);
+    void kill(String key, boolean isDeletion) {
+      situations.count(isDeletion ? "follower killed in an expiry" : "follower killed", true);
+      run.note("the follower is killed while it changes " + key);
+      running.remove(this);
+      start();
+      host.kill();
     }
-    isExpiring = false;
-    standby.check(objects, true);
+
+    /** Returns how much later a request arrives, in nanoseconds. */
+    long stallsNow() {
+      if (stall == null || --requestsToStall > 0) {
+        return 0;
+      }
+      long nanos = TimeUnit.MILLISECONDS.toNanos(stall.number("millis", 0));
+      boolean suspends = stall.is("suspend");
+      run.note("the follower stalls: " + stall);
+      stall = null;
+      lease.troubled(nanos);
+      start();
+      clients.after(nanos, this::proceed);
+      if (suspends) {
+        host.suspend();
+        clients.after(nanos, host::resume);
+      }
+      return suspends ? 0 : nanos;
+    }
+
+    @Override
+    public Progress attempting() {
+      return Progress.NONE;
+    }
+
+    @Override
+    public void stored(BackupWriter.Stored point) {
+      run.note("the follower has " + point);
+      newestBegan = Math.max(newestBegan, point.key().beganMillis());
+      hasStored = true;
+    }
+
+    @Override
+    public void reported(PointKey point, Optional<String> warning) {
+      warning.ifPresent(run::note);
+    }
+
+    @Override
+    public void failed(IOException failure, boolean isPermanent) {
+      note("store a point", failure);
+      site.node++;
+    }
+
+    @Override
+    public void expiryFailed(Exception failure) {
+      note("expire points", failure);
+    }
+
+    @Override
+    public void releaseFailed(IOException failure) {
+      note("release its lease", failure);
+    }
+
+    @Override
+    public void freezing() {
+      run.note("the follower freezes the site");
+    }
+
+    @Override
+    public void frozen(PointKey last) {
+      run.note("the site is frozen at " + last);
+    }
   }
 
-  private void failed(String task, IOException failure) {
+  /** No fault explains a permanent failure, except that another process has the lease. */
+  private void note(String task, Exception failure) {
     problem = "the follower cannot %s: %s".formatted(task, failure);
     run.note(problem);
-    if (failure instanceof BackupException) {
+    if (failure instanceof BackupException known
+        ? known.kind() != BackupException.Kind.OTHER_FOLLOWER
+        : !(failure instanceof IOException)) {
       run.fail(new Finding(Invariant.I16_BACKED_UP, problem));
     }
   }
 
   private boolean failsNow() {
-    return failingPercent > 0 && simulation.random().nextInt(100) < failingPercent;
-  }
-
-  private Optional<InputStream> open(OptionalLong previous, List<Position> positions)
-      throws IOException {
-    String query =
-        previous.isEmpty() ? "" : "?after=" + HexFormat.of().toHexDigits(previous.getAsLong());
-    Deployment.Response response;
-    try {
-      response =
-          run.deployment
-              .node(node)
-              .send("POST", "/backup" + query, Map.of(), Position.encode(positions));
-    } catch (InterruptedException impossible) {
-      throw new AssertionError(impossible);
-    }
-    if (response.status() == 404 && previous.isPresent()) {
-      return Optional.empty();
-    } else if (response.status() != 200) {
-      if (response.status() != 503 && response.status() != 429) {
-        run.fail(new Finding(Invariant.I10_ORDERLY, "POST /backup failed: " + response.text()));
-      }
-      throw new IOException(response.text());
-    }
-    situations.count("continued point", previous.isPresent());
-    int bytes = response.body().length;
-    int received = failsNow() ? simulation.random().nextInt(bytes) : bytes;
-    return Optional.of(new ByteArrayInputStream(response.body(), 0, received));
+    int percent = settings.number("failing", 0);
+    return percent > 0 && simulation.random().nextInt(100) < percent;
   }
 
   /** A change can fail before or after it has taken effect, and outlives its process. */
   private final class FaultyStore extends MemoryStore {
-    FaultyStore() {
+    private final FollowerRun process;
+    private int deletions; // in flight
+
+    FaultyStore(FollowerRun process) {
       super(objects);
+      this.process = process;
     }
 
     @Override
-    protected void beforeRead() throws IOException {
-      host.pause(simulation.delay(5000));
-      if (failsNow()) {
-        throw new IOException("503 ServiceUnavailable");
+    protected void beforeRead(String key) throws IOException {
+      process.host.pause(simulation.delay(5000) + process.stallsNow());
+      respond(failsNow());
+      if (key.equals(LeaseCheck.HEAD)) {
+        process.lease.readsHead();
       }
     }
 
     @Override
-    protected void change(String key, Runnable effect) throws IOException {
+    protected void change(String key, boolean isDeletion, Runnable effect) throws IOException {
       boolean kills =
-          changesToKill > 0 && (isExpiring || !killsOnlyInExpiry) && --changesToKill == 0;
+          changesToKill > 0 && (isDeletion || !killsOnlyInExpiry) && --changesToKill == 0;
       boolean fails = kills || failsNow();
       var answered = new CompletableFuture<Void>();
       boolean takesEffect = !fails || simulation.random().nextBoolean();
+      if (isDeletion) {
+        deletions++;
+      } else {
+        process.lease.startsWrite(key);
+      }
+      changesInFlight++;
       clients.after(
-          simulation.delay(20_000),
+          simulation.delay(20_000) + process.stallsNow(),
           () -> {
-            if (takesEffect) {
-              effect.run();
+            boolean isNewPoint = takesEffect && apply(key, effect);
+            boolean verifies = (isDeletion && --deletions == 0) || kills;
+            if (isNewPoint || verifies) {
+              audit.check(objects, verifies);
             }
-            if (kills || (key.startsWith("points/") && objects.containsKey(key))) {
-              standby.check(objects, kills);
-            }
+            changesInFlight--;
             answered.complete(null);
           });
       if (kills) {
-        kill(key);
+        process.kill(key, isDeletion);
       }
-      host.await(answered);
+      process.host.await(answered);
+      respond(fails);
+    }
+
+    /** Returns whether the change has added a point. */
+    private boolean apply(String key, Runnable effect) {
+      effect.run();
+      if (key.equals(LeaseCheck.HEAD)) {
+        process.lease.hasWrittenHead(objects.get(key));
+      }
+      return key.startsWith("points/") && objects.containsKey(key);
+    }
+
+    private void respond(boolean fails) throws IOException {
       if (fails) {
+        process.lease.troubled(0);
         throw new IOException("503 ServiceUnavailable");
       }
     }
-  }
-
-  private void kill(String key) {
-    situations.count(isExpiring ? "follower killed in an expiry" : "follower killed", true);
-    run.note("the follower is killed while it changes " + key);
-    Host killed = host;
-    attemptsLeft++;
-    start();
-    killed.kill();
   }
 
   /** Checks that it stores a new point once its faults have ended. The nodes must have none. */
   void awaitPoint() throws Exception {
     long now = run.history.now();
     changesToKill = 0;
-    follow(Step.parse("follow points=1000 interval=1000"));
+    stall = null;
+    follow(Step.parse("follow points=100000 interval=1000"));
     run.await(() -> "no point is stored; " + problem, () -> newestBegan >= now);
   }
 
   /** Ends the processes after all points have been checked. */
   void stop() throws Exception {
-    host.kill();
-    clients.pause(STARTUP.toNanos());
-    standby.check(objects, true);
-    run.await(() -> "the standby hangs", standby::isIdle);
+    running.forEach(process -> process.host.kill());
+    run.await(() -> "a change never arrives", () -> changesInFlight == 0);
+    audit.check(objects, true);
+    run.await(() -> "a restore hangs", audit::isIdle);
+    audit.stop();
     standby.stop();
   }
 

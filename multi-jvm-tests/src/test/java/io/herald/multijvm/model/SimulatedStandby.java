@@ -6,50 +6,41 @@ import io.herald.multijvm.simulation.MemoryStore;
 import io.herald.multijvm.simulation.SimulatedDisk;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.Destination;
-import io.herald.persistence.backup.PointCheck;
+import io.herald.persistence.backup.Point;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
-import io.herald.persistence.backup.Restore;
+import io.herald.persistence.backup.Standby;
+import io.herald.persistence.backup.StopRequest;
+import io.herald.persistence.journal.DataDirectoryException;
 import java.io.IOException;
-import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
-import java.util.Queue;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
+import java.util.Optional;
 
 /**
- * A process that brings one directory to each point in turn, as {@code herald restore --follow}
- * does, and checks it. It reads copies of the destination, so it misses no point, and an object
- * that is written too late or deleted too early is missing.
+ * Runs the real {@link Standby}, as {@code herald restore --follow} under a supervisor does. It
+ * kills the process on request, and checks the directory at each point that it reaches.
  */
-final class SimulatedStandby {
+final class SimulatedStandby implements Standby.Listener {
   private final Run run;
   private final Tally situations;
-  private final Duration keep;
+  private final NavigableMap<String, byte[]> objects;
   private final Simulation simulation = Host.running().simulation();
   private final SimulatedDisk disk = new SimulatedDisk(simulation, "standby", 1L << 30);
-  private final NavigableMap<String, byte[]> visible = new TreeMap<>();
-  private final Queue<Copy> unchecked = new ArrayDeque<>();
-  private final Set<PointKey> checked = new HashSet<>();
-  private CompletableFuture<Void> copyAdded = new CompletableFuture<>();
   private Host host;
+  private PointKey reached; // null until this process has reached a point
+  private String problem = "";
 
-  private record Copy(Map<String, byte[]> objects, boolean verifiesAllPoints) {}
-
-  SimulatedStandby(Run run, Tally situations, Duration keep) {
+  SimulatedStandby(Run run, Tally situations, NavigableMap<String, byte[]> objects) {
     this.run = run;
     this.situations = situations;
-    this.keep = keep;
+    this.objects = objects;
     start();
   }
 
   private void start() {
+    reached = null;
     host = simulation.new Host("standby", 64 << 20);
     disk.mount(host, this::crash);
     host.after(0, this::follow);
@@ -72,75 +63,67 @@ final class SimulatedStandby {
     killed.kill();
   }
 
-  /** Checks the new points among these objects soon, and optionally runs {@code herald verify}. */
-  void check(Map<String, byte[]> objects, boolean verifiesAllPoints) {
-    unchecked.add(new Copy(new TreeMap<>(objects), verifiesAllPoints));
-    copyAdded.complete(null);
-  }
-
-  boolean isIdle() {
-    return unchecked.isEmpty();
-  }
-
-  void stop() {
-    host.kill();
-  }
-
   private void follow() {
-    Destination destination = new MemoryStore(visible).open();
-    try (Restore restore = openAtFirstPoint(destination)) {
-      for (; ; unchecked.remove()) {
-        List<PointKey> points = awaitCopy(destination);
-        for (PointKey point : points.stream().filter(each -> !checked.contains(each)).toList()) {
-          restore.moveTo(point, Progress.NONE);
-          new RestoredPoint(run, disk.path(), restore.point().orElseThrow())
-              .check(point.isDamaged());
-          checked.add(point);
-          situations.count("checked point", true);
-        }
-        if (!points.isEmpty() && unchecked.element().verifiesAllPoints()) {
-          verify(destination, points.get(0), points.get(points.size() - 1));
-        }
-      }
+    try {
+      var standby = new Standby(new MemoryStore(objects).open(), disk.path(), null, this);
+      var unused = standby.follow(new StopRequest());
+    } catch (IOException failure) {
+      fail("the standby exits", failure);
+    }
+  }
+
+  private void fail(String what, IOException failure) {
+    var finding = new Finding(Invariant.I16_BACKED_UP, what + ": " + failure);
+    finding.addSuppressed(failure);
+    run.fail(finding);
+  }
+
+  @Override
+  public Progress attempting() {
+    return Progress.NONE;
+  }
+
+  @Override
+  public void reached(PointKey key, Point point) {
+    reached = key;
+    try {
+      new RestoredPoint(run, disk.path(), point).check(reached.isDamaged());
+      situations.count("standby at a point", true);
     } catch (Finding finding) {
       run.fail(finding);
     } catch (IOException failure) {
-      var finding = new Finding(Invariant.I16_BACKED_UP, "a point does not restore: " + failure);
-      finding.addSuppressed(failure);
-      run.fail(finding);
+      fail("the standby's directory is unreadable", failure);
     }
   }
 
-  /** A restore takes its site ID from a point. */
-  private Restore openAtFirstPoint(Destination destination) throws IOException {
-    while (awaitCopy(destination).isEmpty()) {
-      unchecked.remove();
-    }
-    return Restore.open(destination, disk.path(), Set.of(), false);
+  @Override
+  public void waiting(IOException failure) {
+    failed(failure);
   }
 
-  /** Makes the oldest unchecked copy visible, and returns its points. */
-  private List<PointKey> awaitCopy(Destination destination) throws IOException {
-    if (unchecked.isEmpty()) {
-      copyAdded = new CompletableFuture<>();
-      host.await(copyAdded);
+  /** Its requests never fail, but a point may not exist yet, or expire while it is read. */
+  @Override
+  public void failed(IOException failure) {
+    problem = failure.toString();
+    if (!(failure instanceof BackupException)) {
+      fail("the standby cannot apply a point", failure);
     }
-    visible.clear();
-    visible.putAll(unchecked.element().objects());
-    return destination.points();
   }
 
-  private void verify(Destination destination, PointKey oldest, PointKey newest)
-      throws IOException {
-    List<String> damage = PointCheck.of(destination, Progress.NONE).damage();
-    boolean isExpected =
-        newest.isDamaged() && damage.stream().allMatch(line -> line.startsWith("damage in "));
-    if (!damage.isEmpty() && !isExpected) {
-      throw new Finding(Invariant.I16_BACKED_UP, "the destination has " + damage);
-    } else if (oldest.number() > 1
-        && oldest.endedMillis() > newest.endedMillis() - keep.toMillis()) {
-      throw new Finding(Invariant.I16_BACKED_UP, "points before " + oldest + " expired too early");
-    }
-    situations.count("expired point", oldest.number() > 1);
+  @Override
+  public void locked(DataDirectoryException failure) {
+    run.note("the promotion waits: " + failure.getMessage());
+  }
+
+  /** Ends the process once it has caught up with a destination that no longer changes. */
+  void stop() throws Exception {
+    Destination destination = new MemoryStore(objects).open();
+    Optional<PointKey> newest = destination.newest();
+    run.await(
+        () -> "the standby stays at " + reached + "; " + problem,
+        () ->
+            newest.equals(Optional.ofNullable(reached))
+                || (reached != null && !destination.hasMovedOn(reached.number())));
+    host.kill();
   }
 }

@@ -26,10 +26,10 @@ public class MemoryStore implements ObjectStore {
   }
 
   /** Runs before each read or listing. */
-  protected void beforeRead() throws IOException {}
+  protected void beforeRead(String keyOrPrefix) throws IOException {}
 
   /** Writes or deletes an object by running {@code effect}. */
-  protected void change(String key, Runnable effect) throws IOException {
+  protected void change(String key, boolean isDeletion, Runnable effect) throws IOException {
     effect.run();
   }
 
@@ -37,19 +37,19 @@ public class MemoryStore implements ObjectStore {
   public final void put(String key, Content content, Digest digest) throws IOException {
     try (InputStream in = content.open()) {
       byte[] bytes = in.readAllBytes();
-      change(key, () -> objects.put(key, bytes));
+      change(key, false, () -> objects.put(key, bytes));
     }
   }
 
   @Override
   public final void delete(String key) throws IOException {
-    change(key, () -> objects.remove(key));
+    change(key, true, () -> objects.remove(key));
   }
 
   @Override
   public final byte[] get(String key, long objectBytes, long position, int bytes)
       throws IOException {
-    beforeRead();
+    beforeRead(key);
     byte[] object = objects.get(key);
     if (object == null) {
       throw ObjectStore.missing();
@@ -60,7 +60,7 @@ public class MemoryStore implements ObjectStore {
 
   @Override
   public final Page list(String prefix, Optional<String> token, int objectsMax) throws IOException {
-    beforeRead();
+    beforeRead(prefix);
     List<Listed> listed =
         objects.subMap(prefix, prefix + Character.MAX_VALUE).entrySet().stream()
             .map(each -> new Listed(each.getKey(), each.getValue().length))

@@ -122,17 +122,32 @@ class FollowerTest {
     store.close();
   }
 
-  private Follower follower(Duration keep) {
-    return new Follower(destination, Duration.ZERO, Optional.of(keep));
+  /** The parts of one process, which the tests call one step at a time. */
+  private record Follower(BackupWriter writer, DestinationLease lease, PointExpiry expiry) {
+    static Follower of(Destination destination, Duration keep) {
+      var lease = new DestinationLease(destination, Duration.ZERO, Optional.of(keep));
+      return new Follower(
+          new BackupWriter(destination, lease), lease, new PointExpiry(destination, lease));
+    }
+
+    void expire() throws IOException {
+      expiry.expire(writer.newest().orElseThrow());
+    }
   }
 
-  private Follower.Stored take(Follower follower) throws IOException {
-    return follower.takePoint(
-        (previous, positions) -> {
-          positionsSent.add(positions.size());
-          return backups.follow(previous, Position.decode(Position.encode(positions)));
-        },
-        Progress.NONE);
+  private Follower follower(Duration keep) {
+    return Follower.of(destination, keep);
+  }
+
+  private BackupWriter.Stored take(Follower follower) throws IOException {
+    return follower
+        .writer()
+        .takePoint(
+            (previous, positions) -> {
+              positionsSent.add(positions.size());
+              return backups.follow(previous, Position.decode(Position.encode(positions)));
+            },
+            Progress.NONE);
   }
 
   private Map<String, String> restored(PointKey point) throws IOException {
@@ -177,9 +192,7 @@ class FollowerTest {
     for (int life = 0; life < Volume.of(8, 60, 2000); life++) {
       // A short time to keep makes nearly every point rewrite packs and expire a chain.
       Duration keep = random.nextBoolean() ? LONG : Duration.ofMillis(1 + random.nextInt(60));
-      var follower =
-          new Follower(
-              destination(new Objects(random.nextInt(25))), Duration.ZERO, Optional.of(keep));
+      var follower = Follower.of(destination(new Objects(random.nextInt(25))), keep);
       Map<String, String> last = Map.of();
       try {
         while (true) {
@@ -252,7 +265,7 @@ class FollowerTest {
     assertThat(take(follower).addedBytes()).isBetween(1000L, 1500L);
     backups = BackedUpStore.backups(store.source(), "site"); // the node has restarted
     assertThat(take(follower).addedBytes()).isLessThan(100);
-    follower.release();
+    follower.lease().release();
     PointKey last = take(follower(LONG)).key();
 
     assertThat(last.indexBytes()).isLessThan(100);
@@ -373,7 +386,7 @@ class FollowerTest {
     Map<String, String> intact = store.contents();
     store.damage(partition.manifest());
 
-    Follower.Stored stored = take(follower);
+    BackupWriter.Stored stored = take(follower);
 
     assertThat(stored.damage()).containsOnlyKeys(partition.manifest());
     assertThat(updated(directory.resolve("restored"), stored.key()).damage()).hasSize(1);
@@ -423,14 +436,14 @@ class FollowerTest {
   void neitherAWaitingFollowerNorAStandbyMixesTwoSites() throws Exception {
     store.partition("t");
     Follower waiting = follower(LONG);
-    Follower.Source down =
+    BackupWriter.Source down =
         (previous, positions) -> {
           throw new IOException("down");
         };
-    assertThatThrownBy(() -> waiting.takePoint(down, Progress.NONE)).hasMessage("down");
+    assertThatThrownBy(() -> waiting.writer().takePoint(down, Progress.NONE)).hasMessage("down");
     Follower running = follower(LONG);
     PointKey stored = take(running).key();
-    running.release();
+    running.lease().release();
     backups = BackedUpStore.backups(store.source(), "other");
     assertThatThrownBy(() -> take(waiting)).hasMessageContaining("has been written to");
     assertThatThrownBy(() -> take(waiting)).hasMessageContaining("belongs to site other");
@@ -459,7 +472,7 @@ class FollowerTest {
 
     store.allow(DataFormat.V5);
     partition.publish(new byte[10]);
-    Follower.Stored after = take(follower);
+    BackupWriter.Stored after = take(follower);
 
     assertThat(after.addedBytes()).isLessThan(1000);
     assertThat(versions(after.key())).containsExactly(5, 5);
@@ -469,7 +482,7 @@ class FollowerTest {
     assertThat(updated(directory.resolve("rollback"), before).damage()).isEmpty();
     assertThat(directory.resolve("rollback/format")).hasContent("4");
 
-    follower.release();
+    follower.lease().release();
     try (var behind = new BackedUpStore(directory.resolve("behind"))) {
       backups = BackedUpStore.backups(behind.source(), "site");
       assertThat(versions(take(follower(LONG)).key())).containsExactly(5, 5);
@@ -512,7 +525,7 @@ class FollowerTest {
     store.partition("t");
     Follower follower = follower(LONG);
     PointKey known = take(follower).key();
-    follower.release();
+    follower.lease().release();
     ByteBuffer index = ByteBuffer.allocate(20).putInt(0, 99);
     var later = new PointKey(2, 0, 0, 7, 0, 0, false, false, Frames.checksum(index), 20);
     objects.put(later.key(), index.array());

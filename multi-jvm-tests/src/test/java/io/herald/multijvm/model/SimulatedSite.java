@@ -1,0 +1,82 @@
+package io.herald.multijvm.model;
+
+import io.herald.multijvm.faults.history.Finding;
+import io.herald.multijvm.faults.history.Invariant;
+import io.herald.persistence.backup.ContinuousBackup;
+import io.herald.persistence.backup.Position;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.time.Duration;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.function.IntUnaryOperator;
+
+/** The calls of one follower process, as requests to the simulated nodes. */
+final class SimulatedSite implements ContinuousBackup.Site {
+  private final Run run;
+  private final Tally situations;
+  private final Runnable beforePoint;
+  private final IntUnaryOperator receivedBytes;
+
+  /** The node that gets the requests. */
+  int node;
+
+  /**
+   * Creates a site with two faults.
+   *
+   * @param beforePoint may block, which delays the request for a point
+   * @param receivedBytes maps the size of a stream to the size of the part that arrives
+   */
+  SimulatedSite(Run run, Tally situations, Runnable beforePoint, IntUnaryOperator receivedBytes) {
+    this.run = run;
+    this.situations = situations;
+    this.beforePoint = beforePoint;
+    this.receivedBytes = receivedBytes;
+  }
+
+  @Override
+  public Optional<InputStream> open(OptionalLong previous, List<Position> positions)
+      throws IOException {
+    beforePoint.run();
+    String query =
+        previous.isEmpty() ? "" : "?after=" + HexFormat.of().toHexDigits(previous.getAsLong());
+    Deployment.Response response = post("/backup" + query, Position.encode(positions));
+    if (response.status() == 404 && previous.isPresent()) {
+      return Optional.empty();
+    } else if (response.status() != 200) {
+      if (response.status() != 503 && response.status() != 429) {
+        run.fail(new Finding(Invariant.I10_ORDERLY, "POST /backup failed: " + response.text()));
+      }
+      throw new IOException(response.text());
+    }
+    situations.count("continued point", previous.isPresent());
+    int received = receivedBytes.applyAsInt(response.body().length);
+    return Optional.of(new ByteArrayInputStream(response.body(), 0, received));
+  }
+
+  /** The simulated nodes have no site state, in which they could record it. */
+  @Override
+  public Optional<String> reportStored(long beganMillis, Duration interval) {
+    run.note("the follower reports the point that began at " + beganMillis);
+    return Optional.empty();
+  }
+
+  /** No step promotes a standby, so this call is always wrong. */
+  @Override
+  public boolean freeze() {
+    run.fail(new Finding(Invariant.I16_BACKED_UP, "a site is frozen without a promotion"));
+    return false;
+  }
+
+  private Deployment.Response post(String path, byte[] body) throws IOException {
+    try {
+      return run.deployment.node(node).send("POST", path, Map.of(), body);
+    } catch (InterruptedException impossible) {
+      throw new AssertionError(impossible);
+    }
+  }
+}

@@ -1,0 +1,189 @@
+package io.herald.persistence.backup;
+
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.file.IoCallable;
+import io.herald.persistence.archive.Workers;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Stores successive points of a site in a {@link Destination}. It keeps no state outside the
+ * destination, so it can be killed at any time. Blocking; one thread takes the points.
+ */
+public final class BackupWriter {
+  /** Rewrites may exceed the size of the previous point by this much, so that they catch up. */
+  private static final long REWRITE_BYTES = 16 << 20;
+
+  private final Destination destination;
+  private final DestinationLease lease;
+  private final Set<String> unreadable = new HashSet<>(); // logs that the node has lost part of
+  private Index index;
+  private volatile PointKey newest; // null if there is none
+  private PointKey chainStart;
+  private OptionalLong previous = OptionalLong.empty(); // the point that the index is exactly at
+  private long objects;
+  private long lastBytes;
+
+  /** The site whose points are stored. */
+  public interface Source {
+    /** See {@link Backups#follow}. */
+    Optional<InputStream> open(OptionalLong previous, List<Position> positions) throws IOException;
+  }
+
+  /**
+   * A point that has been stored.
+   *
+   * @param addedBytes the size of the objects that the attempt has written
+   * @param damage what the node could not read, by persistence ID
+   */
+  public record Stored(PointKey key, long addedBytes, Map<String, String> damage) {}
+
+  BackupWriter(Destination destination, DestinationLease lease) {
+    this.destination = destination;
+    this.lease = lease;
+  }
+
+  /** The newest point in the destination; empty if there is none or it has not been read yet. */
+  Optional<PointKey> newest() {
+    return Optional.ofNullable(newest);
+  }
+
+  /**
+   * Takes a point and stores it. After a failure, call it again to continue.
+   *
+   * @throws BackupException if that cannot help
+   */
+  Stored takePoint(Source source, PointSink.Progress progress) throws IOException {
+    if (index == null) {
+      load();
+    }
+    OptionalLong base = previous;
+    previous = OptionalLong.empty();
+    unreadable.retainAll(index.logs().keySet());
+    long due = NodeClock.millis() - lease.periodMillis();
+    List<Position> rewinds = Rewrites.choose(index, due, REWRITE_BYTES + lastBytes, unreadable);
+    Set<String> intact = intact(rewinds);
+    for (Position rewind : rewinds) {
+      index.forgetEmptyDamage(rewind);
+    }
+    try (InputStream in = open(source, base, rewinds)) {
+      BackupStream stream = inTransit(() -> new BackupStream(in));
+      long number = newest == null ? 1 : newest.number() + 1;
+      if (!lease.claim(stream.site(), number - 1)) {
+        index = null;
+        throw new IOException(destination.location() + " has been written to since it was read");
+      }
+      lease.allow(stream.format());
+      index.allow(stream.format());
+      var uploads =
+          new Uploads(
+              destination.bucket(),
+              index,
+              content -> DataKey.of(number, lease.id(), objects++, content));
+      Point point = inTransit(() -> stream.read(guarded(uploads, intact), progress));
+      uploads.finish();
+      Stored stored = commit(number, point, uploads.bytes());
+      previous = OptionalLong.of(point.id());
+      return stored;
+    }
+  }
+
+  private Set<String> intact(List<Position> rewinds) {
+    Set<String> intact = rewinds.stream().map(Position::id).collect(Collectors.toSet());
+    intact.removeAll(rewinds.isEmpty() ? Set.of() : index.damage().keySet());
+    return intact;
+  }
+
+  /** Fails the attempt instead of replacing intact pieces with a rewrite that is damaged. */
+  private PointSink guarded(PointSink sink, Set<String> intact) {
+    return new PointSink() {
+      @Override
+      public void piece(Piece piece, ByteBuffer blocks) throws IOException {
+        if (piece.isDamaged() && intact.contains(piece.id())) {
+          unreadable.add(piece.id());
+          throw new IOException(
+              "the node cannot read %s (%s); the next point keeps the stored copy"
+                  .formatted(piece.id(), piece.damage()));
+        }
+        sink.piece(piece, blocks);
+      }
+
+      @Override
+      public void deleted(String id) throws IOException {
+        sink.deleted(id);
+      }
+    };
+  }
+
+  /** A stream that was damaged or cut on its way is worth another attempt. */
+  private static <T> T inTransit(IoCallable<T> read) throws IOException {
+    try {
+      return read.run();
+    } catch (BackupException damaged) {
+      throw new IOException(damaged.getMessage(), damaged);
+    }
+  }
+
+  private void load() throws IOException {
+    lease.awaitVacancy();
+    var reader = new PointReader(destination);
+    Optional<PointKey> found = destination.newest();
+    if (found.isPresent()) {
+      reader.moveTo(found.get());
+    }
+    newest = found.orElse(null);
+    chainStart = reader.chainStart();
+    index = reader.index();
+  }
+
+  private InputStream open(Source source, OptionalLong base, List<Position> rewinds)
+      throws IOException {
+    Optional<InputStream> continued =
+        base.isPresent() ? source.open(base, rewinds) : Optional.empty();
+    if (continued.isPresent()) {
+      return continued.get();
+    }
+    Map<String, Position> all = new LinkedHashMap<>();
+    Stream.concat(index.positions().stream(), rewinds.stream()).forEach(at -> all.put(at.id(), at));
+    return source.open(OptionalLong.empty(), List.copyOf(all.values())).orElseThrow();
+  }
+
+  private Stored commit(long number, Point point, long addedBytes) throws IOException {
+    boolean startsChain =
+        chainStart == null
+            || point.endedMillis() - chainStart.endedMillis() >= lease.periodMillis()
+            || number - chainStart.number() >= Destination.CHAIN_MAX;
+    ByteBuffer encoded = ByteBuffer.wrap(index.encode(point.site(), startsChain));
+    Map<String, String> damage = index.damage();
+    var key =
+        new PointKey(
+            number,
+            point.beganMillis(),
+            point.endedMillis(),
+            point.id(),
+            startsChain ? 0 : newest.id(),
+            index.bytes(),
+            point.isFinal(),
+            !damage.isEmpty(),
+            Frames.checksum(encoded),
+            encoded.remaining());
+    lease.check();
+    var unused = Workers.await(destination.bucket().put(key.key(), encoded));
+    index.markStored();
+    newest = key;
+    chainStart = startsChain ? key : chainStart;
+    lastBytes = addedBytes;
+    lease.update(before -> before.withLast(number));
+    return new Stored(key, addedBytes + encoded.remaining(), damage);
+  }
+}
