@@ -34,6 +34,7 @@ import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.LoadBalancer;
 import io.herald.common.text.RegexSet;
 import io.herald.node.site.FreezeRules;
+import io.herald.node.site.SiteAgreement;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -237,6 +238,7 @@ class ModuleRulesTest {
               "io.herald.cluster.routing",
               "io.herald.cluster.leadership",
               "io.herald.cluster.node")
+          .or(belongToAnyOf(SiteAgreement.class))
           .and(
               not(
                   resideInAnyPackage(
