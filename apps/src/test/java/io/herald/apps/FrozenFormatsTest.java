@@ -51,7 +51,6 @@ class FrozenFormatsTest {
   /** On the Raft port, in files, and between a console and the other nodes. */
   private static final String JSON =
       """
-      apps.FormatAgreement$Saved
       cluster.membership.RecoveryReport
       cluster.membership.SiteState
       console.AuditTrail$Entry
@@ -61,6 +60,7 @@ class FrozenFormatsTest {
       http.response.ResponseBodies$DeadLetterReasons
       http.response.ResponseBodies$Found
       http.response.TopicPublishers
+      node.site.FormatAgreement$Saved
       persistence.backup.BackupPart$Captured
       persistence.journal.StoreCopy$Progress
       persistence.replicated.OperatorRequests$Request
@@ -92,8 +92,6 @@ class FrozenFormatsTest {
   /** The names and numbers by which nodes find each other's actors, serializers and data. */
   private static final String CONSTANTS =
       """
-      apps.GossipRelay#PROTOCOL
-      apps.TopicSettingsSync#NAME
       broker.shard.BrokerSerializer#IDENTIFIER
       broker.shard.MetricsBroadcaster#NAME
       broker.stats.MetricsSample#NAME_BYTES
@@ -108,6 +106,8 @@ class FrozenFormatsTest {
       lookup.registry.RegistryParts#CHECKSUMS
       lookup.registry.RegistryParts#COUNT
       lookup.registry.ReplicatedPart$PartKey#PREFIX
+      node.TopicSettingsSync#NAME
+      node.tls.GossipRelay#PROTOCOL
       persistence.RecordSerializer#IDENTIFIER
       persistence.replicated.peer.Responses#FAILED
       persistence.replicated.ratis.transport.RaftConnections#VERSION
