@@ -34,7 +34,6 @@ import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.LoadBalancer;
 import io.herald.common.text.RegexSet;
 import io.herald.node.site.FreezeRules;
-import io.herald.node.site.SiteAgreement;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintStream;
@@ -237,8 +236,12 @@ class ModuleRulesTest {
               HTTP,
               "io.herald.cluster.routing",
               "io.herald.cluster.leadership",
-              "io.herald.cluster.node")
-          .or(belongToAnyOf(SiteAgreement.class))
+              "io.herald.cluster.node",
+              "io.herald.node.site",
+              "io.herald.node.store")
+          .or(
+              nameMatching(
+                  "io.herald.node.(NodeCore|NodeShutdown|Steps|Backlog|ClusterAdmin|LocalNodeStatus).*"))
           .and(
               not(
                   resideInAnyPackage(
@@ -252,7 +255,7 @@ class ModuleRulesTest {
           .and(
               not(
                   nameMatching(
-                      ".*\\.(LoopGroup|LoopWatchdog|DebugRoutes|S3Store|DirectoryStore)(\\$.*)?")));
+                      ".*\\.(LoopGroup|LoopWatchdog|DebugRoutes|S3Store|DirectoryStore|NodeLeases)(\\$.*)?")));
 
   /** The members of the JDK and of Herald that bypass NodeClock, NodeRuntime or the seed. */
   private static final String NONDETERMINISTIC =

@@ -6,6 +6,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.stats.TopicStats;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -125,7 +126,7 @@ final class Backlog {
       whenFinished.run();
       return;
     }
-    if (!isEmpty && waitingLog.allows(System.nanoTime())) {
+    if (!isEmpty && waitingLog.allows(NodeClock.monotonicNanos())) {
       LOG.info(
           "This node accepts no more messages and stops when consumers have finished {}", left());
     }

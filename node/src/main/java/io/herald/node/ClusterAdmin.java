@@ -5,9 +5,11 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterView;
+import io.herald.cluster.membership.Membership;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.membership.RemovalResult;
 import io.herald.config.Endpoint;
+import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.GroupResponse;
 import io.herald.http.response.HttpError;
@@ -43,7 +45,8 @@ final class ClusterAdmin {
 
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
-  private final ClusterView view;
+  private final Settings settings;
+  private final Membership view;
   private final Optional<ReplicationService> replicas;
   private final Supplier<List<String>> settingWarnings;
   private final Supplier<Optional<ClusterResponse.Format>> format;
@@ -56,11 +59,13 @@ final class ClusterAdmin {
 
   /** Creates the instance; {@code replicas} is empty unless the store is replicated. */
   ClusterAdmin(
-      ClusterView view,
+      Settings settings,
+      Membership view,
       Optional<ReplicationService> replicas,
       Supplier<List<String>> settingWarnings,
       Supplier<Optional<ClusterResponse.Format>> format,
       IntFunction<List<String>> topicsInShard) {
+    this.settings = settings;
     this.format = format;
     this.settingWarnings = settingWarnings;
     this.view = view;
@@ -114,7 +119,10 @@ final class ClusterAdmin {
     String first =
         all.stream().filter(MemberResponse::reachable).findFirst().orElseThrow().address();
     return new ClusterResponse(
-            view.name(), view.self().endpoint(), view.isStoreShared() ? first : "", all)
+            settings.cluster().clusterName(),
+            view.self().endpoint(),
+            settings.store().store().isShared() ? first : "",
+            all)
         .with(layout(), group -> unavailableTopics.computeIfAbsent(group, topicsInShard::apply))
         .withFormat(format.get())
         .withWarnings(

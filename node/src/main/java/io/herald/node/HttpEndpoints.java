@@ -153,7 +153,7 @@ final class HttpEndpoints {
     }
     return () -> {
       for (HttpListener listener : listeners) {
-        Node.await("stopping the health probes", listener.stop(LAST_REQUESTS));
+        Steps.await("stopping the health probes", listener.stop(LAST_REQUESTS));
       }
     };
   }
@@ -198,7 +198,7 @@ final class HttpEndpoints {
     Scheme scheme = port.requirements(settings).scheme();
     HttpSite guarded =
         scheme == Scheme.HTTPS_ELSEWHERE ? site : gate.askingAuthServers(site, runtime);
-    return Node.bound(
+    return Steps.bound(
         port.flag(),
         address,
         free ->
@@ -248,19 +248,19 @@ final class HttpEndpoints {
     return withoutConsole.isEmpty() ? List.of() : List.of(withoutConsole);
   }
 
-  void stopNsqd() throws Exception {
-    Node.await("stopping HTTP", http.stop(LAST_REQUESTS));
+  void stopNsqd() {
+    Steps.await("stopping HTTP", http.stop(LAST_REQUESTS));
     if (https != null) {
-      Node.await("stopping HTTPS", https.stop(LAST_REQUESTS));
+      Steps.await("stopping HTTPS", https.stop(LAST_REQUESTS));
     }
   }
 
-  void stopLookup() throws Exception {
+  void stopLookup() {
     if (console != null) {
-      Node.await("stopping the console", console.stop(Duration.ZERO));
+      Steps.await("stopping the console", console.stop(Duration.ZERO));
     }
     if (lookup != null) {
-      Node.await("stopping lookup HTTP", lookup.stop(LAST_REQUESTS));
+      Steps.await("stopping lookup HTTP", lookup.stop(LAST_REQUESTS));
     }
   }
 

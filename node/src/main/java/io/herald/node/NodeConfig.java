@@ -10,11 +10,21 @@ import java.util.HashMap;
 import java.util.Map;
 
 /** The ActorSystem's configuration: herald-node.conf with values from this node's settings. */
-final class NodeConfig {
+public final class NodeConfig {
   private NodeConfig() {}
 
   static Config of(Settings settings, EventLoops loops, Config store) {
-    Map<String, Object> fromSettings = new HashMap<>(ClusterConfig.of(settings));
+    return forCore(settings, store)
+        .withFallback(ConfigFactory.parseMap(ClusterConfig.of(settings)))
+        .withFallback(loops.dispatchersConfig())
+        .withFallback(ConfigFactory.parseURL(NodeConfig.class.getResource("/herald-node.conf")))
+        .withFallback(ConfigFactory.defaultReferenceUnresolved())
+        .resolve();
+  }
+
+  /** The values that do not depend on a {@link NodeEnvironment}. The store's take precedence. */
+  public static Config forCore(Settings settings, Config store) {
+    Map<String, Object> fromSettings = new HashMap<>();
     fromSettings.put("herald.embedded-store.durability", settings.store().durability().label());
     fromSettings.put(
         "herald.embedded-store.sync-interval", settings.store().syncInterval().toMillis() + "ms");
@@ -23,10 +33,6 @@ final class NodeConfig {
         "akka.remote.artery.advanced.maximum-frame-size", settings.broker().appendBytesMax());
     return store
         .withFallback(ConfigFactory.systemProperties().withOnlyPath(IdleTimeout.PATH)) // for tests
-        .withFallback(ConfigFactory.parseMap(fromSettings))
-        .withFallback(loops.dispatchersConfig())
-        .withFallback(ConfigFactory.parseURL(NodeConfig.class.getResource("/herald-node.conf")))
-        .withFallback(ConfigFactory.defaultReferenceUnresolved())
-        .resolve();
+        .withFallback(ConfigFactory.parseMap(fromSettings));
   }
 }

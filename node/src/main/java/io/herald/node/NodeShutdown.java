@@ -4,11 +4,12 @@ import akka.Done;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.loop.EventLoops;
+import io.herald.cluster.runtime.NodeRuntime;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 
 /**
  * The shutdown of a node, whether by SIGTERM, by {@code POST /cluster/drain} or because of a
@@ -90,12 +91,13 @@ final class NodeShutdown {
     requested = true;
     if (shutdown.getShutdownReason().isEmpty()) {
       long limit = shutdown.timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind()).toMillis();
-      drain().completeOnTimeout(Done.getInstance(), limit, TimeUnit.MILLISECONDS).join();
+      NodeRuntime runtime = NodeRuntime.current();
+      runtime.await(runtime.completeAfter(Duration.ofMillis(limit), drain(), Done.getInstance()));
     }
-    Node.await("stopping the actors", shutdown.runAll(STOPPED));
+    Steps.await("stopping the actors", shutdown.runAll(STOPPED));
     CompletionStage<Void> loopsEnded = terminated.thenCompose(end -> loops.shutDown());
     if (terminated.isDone()) {
-      Node.await("stopping the event loops", loopsEnded);
+      Steps.await("stopping the event loops", loopsEnded);
     }
   }
 
@@ -110,7 +112,7 @@ final class NodeShutdown {
               drained.complete(Done.getInstance());
             }
           };
-      new Thread(task, "herald-drain").start();
+      NodeRuntime.current().pool("herald-drain", 1).execute(task);
     }
     return drained;
   }

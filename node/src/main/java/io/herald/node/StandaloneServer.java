@@ -68,7 +68,9 @@ public final class StandaloneServer {
     this.program = program;
     settings = loaded.settings();
     loops = new EventLoops(1, SocketApi.NIO);
-    system = Node.actorSystem(settings, loops, ActorSystemSetup.empty(), ConfigFactory.empty());
+    system =
+        ProcessEnvironment.actorSystem(
+            settings, loops, ActorSystemSetup.empty(), ConfigFactory.empty());
     shutdown = new NodeShutdown(system);
     lookup = LookupRegistry.start(system, settings);
     cluster =
@@ -95,7 +97,8 @@ public final class StandaloneServer {
     HttpListener http =
         listen(httpAddress, runtime -> new LookupRoutes(runtime, open(), lookup, status()));
     LookupListener.Bound tcp =
-        Node.listenLookup("--tcp-address", system, settings, lookup, http.port(), new Rejections());
+        NodeLookups.listen(
+            "--tcp-address", system, settings, lookup, http.port(), new Rejections());
     shutdown.drainWith(() -> close(tcp, http));
     return running(
         httpAddress.withPort(http.port()),
@@ -138,7 +141,8 @@ public final class StandaloneServer {
         NodeActors.of(system),
         Map.of("drain", shutdown::drainingBecause),
         Map.of(),
-        new ClusterAdmin(cluster, Optional.empty(), List::of, Optional::empty, shard -> List.of()),
+        new ClusterAdmin(
+            settings, cluster, Optional.empty(), List::of, Optional::empty, shard -> List.of()),
         Optional.empty(),
         shutdown::request,
         shutdown::request,
@@ -154,7 +158,7 @@ public final class StandaloneServer {
     HttpRuntime runtime = HttpRuntime.of(system);
     HttpServer server = new HttpServer(runtime, settings, new ConnectionCounters(new Rejections()));
     HttpSite made = site.apply(runtime);
-    return Node.bound("--http-address", address, free -> server.bind(free, made));
+    return Steps.bound("--http-address", address, free -> server.bind(free, made));
   }
 
   private Running running(Endpoint http, Optional<Endpoint> tcp) {

@@ -1,6 +1,6 @@
 /**
- * A node, which neither parses arguments nor prints. {@link io.herald.node.Node} starts and stops
- * it.
+ * A node, which neither parses arguments nor prints. {@link io.herald.node.NodeCore} starts and
+ * stops it, and {@link io.herald.node.Node} adds the real ports.
  *
  * <p>Startup order: port checks, data directory lock, event loops, actor system, cluster, stored
  * topic names, lookup registry, client ports. HTTP routes and the console are created on first use.

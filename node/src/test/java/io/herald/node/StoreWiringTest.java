@@ -16,9 +16,10 @@ import io.herald.cluster.lease.LeaseTable;
 import io.herald.config.Settings;
 import io.herald.config.SocketApi;
 import io.herald.node.store.CassandraNodeStore;
-import io.herald.node.store.EmbeddedNodeStore;
 import io.herald.node.store.NodeLeases;
+import io.herald.node.store.NodeStore;
 import io.herald.node.store.ReplicatedNodeStore;
+import io.herald.node.store.StoreEnvironment;
 import io.herald.node.tls.ClusterKeys;
 import io.herald.persistence.cassandra.CassandraConfig;
 import io.herald.persistence.journal.DataDirectory;
@@ -37,6 +38,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -60,17 +62,22 @@ class StoreWiringTest {
 
   @Test
   void theReplicasGetTheirSettings() throws Exception {
-    var factory =
-        ReplicatedNodeStore.class.getDeclaredMethod(
-            "replicas", Settings.class, Path.class, ClusterKeys.class);
-    factory.setAccessible(true);
-    var replicas =
-        (ReplicaSettings)
-            factory.invoke(
-                null,
-                SETTINGS,
-                directory,
-                ClusterKeys.of(SETTINGS.cluster(), new CertificateWatch()));
+    var keys = Optional.of(ClusterKeys.of(SETTINGS.cluster(), new CertificateWatch()));
+    var real = new ProcessEnvironment(SETTINGS, keys, () -> {});
+    var given = new AtomicReference<ReplicaSettings>();
+    StoreEnvironment environment =
+        proxy(
+            StoreEnvironment.class,
+            (self, method, arguments) -> {
+              if (method.getName().equals("replication")) {
+                given.set((ReplicaSettings) arguments[0]);
+              }
+              return method.invoke(real, arguments);
+            });
+    try (DataDirectory data = DataDirectory.open(directory)) {
+      new ReplicatedNodeStore(SETTINGS, data, environment).close();
+    }
+    ReplicaSettings replicas = given.get();
 
     assertThat(replicas.cluster()).isEqualTo("blue");
     assertThat(replicas.self()).hasToString("127.0.0.1:4000");
@@ -146,9 +153,9 @@ class StoreWiringTest {
         proxy(RaftGroups.class, (self, method, none) -> results.get(method.getName()));
     var loops = new EventLoops(1, SocketApi.NIO);
     try (DataDirectory data = DataDirectory.open(settings.node().dataPath())) {
-      var embedded = new EmbeddedNodeStore(settings, data);
+      NodeStore embedded = new ProcessEnvironment(settings, Optional.empty(), () -> {}).store(data);
       var system =
-          Node.actorSystem(
+          ProcessEnvironment.actorSystem(
               settings, loops, embedded.addTo(ActorSystemSetup.empty()), embedded.config());
       var shutdown = new NodeShutdown(system);
       try {

@@ -26,13 +26,13 @@ public final class SealedSegments implements Compressor.Policy {
   private static final String SEGMENT = "segment|";
 
   /** The delay before compressing a sealed segment. Consumers may finish the segment meanwhile. */
-  private static final Duration DELAY = Duration.ofSeconds(1);
+  public static final Duration DELAY = Duration.ofSeconds(1);
 
   private final EmbeddedStore store;
   private final RecordSerializer serializer = new RecordSerializer();
   private final Map<String, Partition> partitions = new HashMap<>(); // by TOPIC|INCARNATION|INDEX
 
-  private SealedSegments(EmbeddedStore store) {
+  public SealedSegments(EmbeddedStore store) {
     this.store = store;
   }
 

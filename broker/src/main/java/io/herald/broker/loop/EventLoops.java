@@ -31,7 +31,7 @@ import java.util.function.Function;
  * akka.actor.default-dispatcher}, and the others run {@code herald.loop-1} and so on. They must
  * start before the ActorSystem and stop after it, because Akka needs their threads.
  */
-public final class EventLoops {
+public class EventLoops {
   private static final AtomicInteger IDS = new AtomicInteger();
 
   /** A static registry, because Akka creates executors from configuration, which has only names. */

@@ -2,12 +2,18 @@ package io.herald.broker.partition;
 
 import akka.Done;
 import akka.NotUsed;
+import akka.actor.typed.ActorSystem;
 import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
+import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.archive.ArchiveOwner;
+import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.LogSource;
 import io.herald.persistence.partition.Segment;
+import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -16,7 +22,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 
 /** A real archive with injectable outages and delays. */
-final class FaultyArchive implements SegmentArchive {
+public final class FaultyArchive implements SegmentArchive {
   private static final CompletableFuture<Done> NOW =
       CompletableFuture.completedFuture(Done.getInstance());
 
@@ -146,5 +152,13 @@ final class FaultyArchive implements SegmentArchive {
     return isDown
         ? Source.failed(outage())
         : Source.completionStage(listsStart).flatMapConcat(go -> real.list(prefix)).drop(unlisted);
+  }
+
+  /** Opens the real archive of a node with the embedded store. */
+  public static SegmentArchive open(ActorSystem<?> system, ArchiveSettings settings) {
+    Path directory = EmbeddedStore.of(system).dataDirectory().path();
+    return ObjectArchive.open(
+            system, settings, () -> ArchiveOwner.open(directory, ArchiveOwner.CopyListener.NONE))
+        .orElseThrow();
   }
 }

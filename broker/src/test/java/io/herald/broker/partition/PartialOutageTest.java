@@ -21,7 +21,6 @@ import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.Settings;
-import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.name.ChannelName;
@@ -62,7 +61,7 @@ class PartialOutageTest {
   void start() {
     world = PartitionWorld.embedded(data, "orders", SMALL);
     var settings = Settings.ofFlags("--archive=" + bucket).archive();
-    archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
+    archive = new FaultyArchive(FaultyArchive.open(world.kit.system(), settings));
     Materializer streams = Materializer.matFromSystem(world.kit.system());
     world.archiveIn(new NodeArchive(archive, () -> 1, streams, new ArchiveStats()));
     world.start(false, "c");

@@ -36,7 +36,6 @@ import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.archive.ArchiveException;
-import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.replicated.status.PeerArchives;
 import io.herald.persistence.topic.SettingValues;
@@ -91,7 +90,7 @@ class TieringTest {
   private void open(long owner) {
     world = PartitionWorld.embedded(data, "orders", limits);
     var settings = Settings.ofFlags("--archive=" + bucket).archive();
-    archive = new FaultyArchive(ObjectArchive.open(world.kit.system(), settings).orElseThrow());
+    archive = new FaultyArchive(FaultyArchive.open(world.kit.system(), settings));
     stats = new ArchiveStats();
     Materializer streams = Materializer.matFromSystem(world.kit.system());
     world.archiveIn(new NodeArchive(archive, () -> owner, peers, streams, stats));

@@ -17,6 +17,7 @@ import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekChannel.ChannelPeek;
 import io.herald.broker.inspect.PeekState;
+import io.herald.broker.partition.FaultyArchive;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.redrive.DeadLetterFilter;
@@ -33,7 +34,6 @@ import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.config.Settings;
-import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -77,7 +77,8 @@ class InterruptedRedriveTest {
     world =
         PartitionWorld.embedded(directory, "unused", new Limits(4_000, 1, Duration.ofDays(1), 0));
     var system = world.kit.system();
-    var archive = ObjectArchive.open(system, Settings.ofFlags("--archive=" + bucket).archive());
+    var archive =
+        Optional.of(FaultyArchive.open(system, Settings.ofFlags("--archive=" + bucket).archive()));
     world.archiveIn(
         new NodeArchive(
             archive.orElseThrow(),

@@ -3,7 +3,6 @@ package io.herald.cluster.membership;
 import static java.util.function.Predicate.not;
 
 import akka.Done;
-import akka.actor.Address;
 import akka.actor.CoordinatedShutdown;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.ActorSystem;
@@ -40,14 +39,13 @@ import java.util.stream.Stream;
  * This node's view of the other nodes, used with every type of store. {@link Peers} maintains the
  * view, and reading it sends no messages. Shard leadership does not depend on it. Thread-safe.
  */
-public final class ClusterView {
+public final class ClusterView implements Membership {
   private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
 
   /** The longest that an unresponsive machine can delay startup. */
   private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(1);
 
   private final ActorSystem<?> system;
-  private final Settings settings;
   private final boolean isStoreShared;
   private final NodeId self;
   private final ActorRef<Peers.Command> peers;
@@ -69,7 +67,6 @@ public final class ClusterView {
       SharedState shared,
       LookupGossip gossip) {
     this.system = system;
-    this.settings = settings;
     this.isStoreShared = settings.store().store().isShared();
     this.self = NodeId.of(system);
     this.peers =
@@ -150,10 +147,7 @@ public final class ClusterView {
     return AskPattern.ask(peers, Peers.Leave::new, ASK_TIMEOUT, system.scheduler());
   }
 
-  /**
-   * Completes when the known nodes have responded with matching settings, or after ten seconds.
-   * Fails with a message for the operator if their settings differ from this node's.
-   */
+  @Override
   public CompletionStage<Done> checkSettings() {
     return agreed;
   }
@@ -177,12 +171,7 @@ public final class ClusterView {
         : Optional.of(Peers.noResponseFrom(tried, settings.cluster()));
   }
 
-  /**
-   * Limits lookups to the nodes that a replicated store has registered. This node also contacts
-   * those nodes, even if no seed knows them.
-   *
-   * @param nodes supplies the registered nodes, or an empty set while unknown; must not block
-   */
+  @Override
   public void follow(Supplier<Set<Endpoint>> nodes) {
     registered = nodes;
   }
@@ -197,51 +186,28 @@ public final class ClusterView {
     usage = isStoreShared ? Optional.of(limits) : Optional.empty();
   }
 
-  /**
-   * Creates the damper that postpones balancing while any node is loading topics or losing shards.
-   *
-   * @param isLoading whether this node is starting topics after an election; must not block
-   */
+  @Override
   public TransferDamper dampTransfers(BooleanSupplier isLoading) {
     damper = new TransferDamper(isLoading, areOthersSettled::get, System::nanoTime);
     return damper;
   }
 
-  /** The cluster addresses of the other nodes with which this node has two-way contact. */
+  @Override
   public Set<Endpoint> reachable() {
     return reachable;
   }
 
-  /**
-   * The Akka addresses of the {@link #reachable} nodes. {@code own} is this node's Akka address.
-   */
-  public List<Address> others(Address own) {
-    return reachable.stream().map(node -> NodeActors.address(own, node)).toList();
-  }
-
-  /** Whether this node is currently the only one in the cluster. */
+  @Override
   public boolean isAlone() {
     return others.stream().allMatch(Member::isLost);
   }
 
-  /** Whether another node is reachable that could take over partitions. */
-  public boolean hasSuccessor() {
-    return isStoreShared && !reachable.isEmpty();
-  }
-
-  /** One warning for the operator about each node of another cluster that contacts this node. */
+  @Override
   public List<String> warnings() {
     return warnings;
   }
 
-  public String name() {
-    return settings.cluster().clusterName();
-  }
-
-  public boolean isStoreShared() {
-    return isStoreShared;
-  }
-
+  @Override
   public Member self() {
     String own = endpoint(self.address());
     return new Member(own, HeraldVersion.HERALD_VERSION, profile.get(), true, false, false);
@@ -260,16 +226,14 @@ public final class ClusterView {
         .map(member -> Endpoint.parse(member.endpoint()).host());
   }
 
-  /** All nodes including this one, sorted by endpoint. */
+  @Override
   public List<Member> members() {
     return Stream.concat(Stream.of(self()), others.stream())
         .sorted(Comparator.comparing(Member::endpoint))
         .toList();
   }
 
-  /**
-   * Makes all nodes forget the node with this name or cluster address, unless it still responds.
-   */
+  @Override
   public CompletionStage<RemovalResult> forget(String node) {
     return AskPattern.ask(
         peers,

@@ -576,6 +576,13 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     for (Machine machine : nodes) {
       await("start", machine.process.started());
     }
+    for (long end = millis() + START_LIMIT.toMillis();
+        !nodes.stream().allMatch(each -> each.process.isFormatOn()); ) {
+      if (millis() > end) {
+        throw new Finding(Invariant.I9_RECOVERED, "the newest data format is not turned on");
+      }
+      clients.pause(SETTLE.toNanos());
+    }
     isStarting = false;
   }
 

@@ -148,7 +148,7 @@ record Audit(StoreCluster cluster) {
   }
 
   private static Path files(SimulatedDisk image, Group group) {
-    return image.path().resolve(StoreNode.RAFT).resolve(group.id.toString());
+    return image.path().resolve(DataDirectory.RAFT).resolve(group.id.toString());
   }
 
   /** For each group of which a machine is a member, the last committed entry that an image has. */
@@ -207,7 +207,7 @@ record Audit(StoreCluster cluster) {
           try (DataDirectory data = DataDirectory.open(disk.path())) {
             reader.read(
                 SimulatedLogs.open(data, Detachment.NO_OTHERS, Runnable::run),
-                data.path().resolve(StoreNode.RAFT));
+                data.path().resolve(DataDirectory.RAFT));
           } catch (IOException unexpected) {
             throw new UncheckedIOException(unexpected);
           } finally {

@@ -2,6 +2,7 @@ package io.herald.multijvm.replication;
 
 import io.herald.config.Endpoint;
 import io.herald.multijvm.simulation.SimulatedDisk;
+import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.replicated.membership.DiskIdentity;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.io.IOException;
@@ -61,7 +62,7 @@ final class Machine {
 
   static DiskIdentity identity(SimulatedDisk image) {
     try {
-      return DiskIdentity.read(image.path().resolve(StoreNode.RAFT));
+      return DiskIdentity.read(image.path().resolve(DataDirectory.RAFT));
     } catch (IOException unexpected) {
       throw new UncheckedIOException(unexpected);
     }

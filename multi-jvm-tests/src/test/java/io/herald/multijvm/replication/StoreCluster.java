@@ -1,11 +1,15 @@
 package io.herald.multijvm.replication;
 
+import static io.herald.multijvm.simulation.Records.with;
+
 import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import io.herald.cluster.membership.ClusterLayout.NodeState;
 import io.herald.cluster.membership.ReplicaSummary;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
+import io.herald.config.Settings;
 import io.herald.multijvm.raft.RaftNetwork;
 import io.herald.multijvm.replication.Faults.Harm;
 import io.herald.multijvm.replication.Ledger.Change;
@@ -44,6 +48,7 @@ import java.util.stream.Collectors;
 final class StoreCluster {
   static final long SECOND = 1_000_000_000;
   static final long DISK_BYTES = 4L << 30;
+  private static final Settings DEFAULTS = Settings.ofFlags();
   private static final long TICK = SECOND / 10;
 
   /** How long the cluster may take to converge once the faults have ended. */
@@ -190,22 +195,18 @@ final class StoreCluster {
     }
   }
 
-  ReplicaSettings settings(Machine machine) {
-    return new ReplicaSettings(
-        "herald",
-        machine.address,
-        machine.zone,
-        machine.address,
-        seeds().stream().map(each -> each.address).toList(),
-        machine.disk.path().resolve(StoreNode.RAFT),
-        Duration.ofSeconds(3),
-        replaceAfter,
-        Duration.ofSeconds(5),
-        rejoins,
-        ReplicaSettings.CHANGE_BYTES_SAFE,
-        keptLogBytes,
-        catchUpRate,
-        Optional.empty());
+  Settings settings(Machine machine) {
+    ClusterSettings own = with(DEFAULTS.cluster(), "clusterAddress", Optional.of(machine.address));
+    own = with(own, "clusterSeed", seeds().stream().map(each -> each.address).toList());
+    own = with(with(own, "replaceAfter", replaceAfter), "clusterRejoin", rejoins);
+    Settings all = with(DEFAULTS, "cluster", own);
+    all = with(all, "broker", with(all.broker(), "topologyZone", machine.zone));
+    return with(all, "store", with(all.store(), "catchUpRate", catchUpRate));
+  }
+
+  /** A seed is too short and too small for the real values. */
+  ReplicaSettings tuned(ReplicaSettings real) {
+    return with(with(real, "cooldown", Duration.ofSeconds(5)), "keptLogBytes", keptLogBytes);
   }
 
   Set<Endpoint> reachableFrom(Machine from) {
@@ -325,6 +326,7 @@ final class StoreCluster {
     check(
         event.getThrowableProxy() == null || SimulatedDisk.ERRORS.matcher(line).find(), "%s", line);
     check(!line.contains("has stopped replicating because"), "%s", line);
+    check(machine.isHarmed || !line.contains("Raft did not stop cleanly"), "%s", line);
     Moment moment = Moment.of(event.getMessage()).orElse(null);
     if (line.contains("No node has an intact replica")) {
       check(ledger.recoveries > 0, "%s", line);

@@ -1,10 +1,15 @@
 package io.herald.multijvm.replication;
 
 import akka.Done;
+import akka.actor.typed.ActorSystem;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.multijvm.simulation.SimulatedBackups;
 import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.node.store.ReplicatedNodeStore;
+import io.herald.node.store.StoreEnvironment;
+import io.herald.persistence.archive.ArchiveOwner;
+import io.herald.persistence.archive.SegmentArchive;
+import io.herald.persistence.backup.Backups;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.SimulatedLogs;
@@ -15,6 +20,7 @@ import io.herald.persistence.replicated.raft.RaftGroup;
 import io.herald.persistence.replicated.raft.RaftListener;
 import io.herald.persistence.replicated.raft.RaftLog;
 import io.herald.persistence.replicated.raft.RaftNode;
+import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
@@ -23,6 +29,7 @@ import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -30,20 +37,19 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
-/** One process: a store and its replication, wired as {@code ReplicatedNodeStore} does. */
-final class StoreNode {
-  static final String RAFT = "raft";
-
+/** One process: a {@link ReplicatedNodeStore} without an actor system, a broker or an archive. */
+final class StoreNode implements StoreEnvironment {
   final Host host;
-  final RaftNode raft;
   private final StoreCluster cluster;
   private final Machine machine;
-  private final ReplicaSettings settings;
+  private ReplicatedNodeStore replicated;
+  RaftNode raft;
   ReplicationService service;
   EmbeddedStore store;
   Topics topics;
-  SimulatedBackups backups;
+  Backups backups;
   boolean hasStarted;
 
   /** Delays the next proposal on its way to Raft, as if its thread were not scheduled. */
@@ -58,33 +64,65 @@ final class StoreNode {
     this.cluster = cluster;
     this.machine = machine;
     this.host = cluster.simulation.new Host(machine.toString(), 64 << 20);
-    this.settings = cluster.settings(machine);
-    this.raft = spy(RaftNode.class, cluster.network.node(host, settings), this::onRaftCall);
     host.after(0, this::start);
   }
 
   private void start() {
     try {
       machine.disk.mount(host, machine::kill);
-      service = new ReplicationService(settings, raft);
-      store =
-          SimulatedLogs.open(
-              DataDirectory.open(machine.disk.path()), service, host.pool("herald-store", 4));
+      DataDirectory data = DataDirectory.open(machine.disk.path());
+      replicated = new ReplicatedNodeStore(cluster.settings(machine), data, this);
+      store = SimulatedLogs.open(data, service, host.pool("herald-store", 4));
       topics = new Topics(cluster, this);
-      service.start(store);
-      backups = new SimulatedBackups(service.startBackups(store, Optional.empty()));
-      store.compression().start(topics, Duration.ofSeconds(1));
-      service.observe(() -> cluster.reachableFrom(machine), TransferDamper.detached());
-      service.leadership().listen(topics);
+      replicated.start(store, topics);
       service.allowJoining();
+      replicated.startBackups(Optional.empty());
+      backups = new Backups(replicated.backups().orElseThrow(), new OpenSite());
+      service.leadership().listen(topics);
       hasStarted = true;
       var unused =
-          service
-              .whenComplete()
+          replicated
+              .recover()
+              .thenApply(this::observe)
               .exceptionally(
                   failure -> exit(failure.getCause() == null ? failure : failure.getCause()));
     } catch (IOException | RuntimeException failure) {
       var unused = exit(failure);
+    }
+  }
+
+  private Done observe(Done recovered) {
+    replicated.observe(() -> cluster.reachableFrom(machine), TransferDamper.detached());
+    return recovered;
+  }
+
+  @Override
+  public Optional<RaftTls> raftTls() {
+    return Optional.empty();
+  }
+
+  @Override
+  public ReplicationService replication(ReplicaSettings real) {
+    ReplicaSettings tuned = cluster.tuned(real);
+    raft = spy(RaftNode.class, cluster.network.node(host, tuned), this::onRaftCall);
+    service = new ReplicationService(tuned, raft);
+    return service;
+  }
+
+  @Override
+  public Optional<SegmentArchive> archive(ActorSystem<?> system, Supplier<ArchiveOwner> owner) {
+    return Optional.empty();
+  }
+
+  private static final class OpenSite implements Backups.Site {
+    @Override
+    public String id() {
+      return "simulation";
+    }
+
+    @Override
+    public OptionalLong completedFreeze() {
+      return OptionalLong.empty();
     }
   }
 
@@ -101,11 +139,7 @@ final class StoreNode {
           var unused =
               host.await(service.leadership().leave().toCompletableFuture(), Timeouts.LEAVING);
           hasStarted = false;
-          try {
-            service.close();
-          } catch (IOException e) {
-            cluster.check(machine.isHarmed, "%s cannot stop: %s", machine, e);
-          }
+          replicated.close();
           store.close();
           cluster.count("clean stop");
           cluster.client.after(0, () -> cluster.onExit(machine, this, null));

@@ -48,6 +48,7 @@ public final class Footprint {
               // One entry for each shard or node.
               "Locator.queues|ShardHost.(shards|unrouted)|Shards.gateways|Shards.led|TopicLoader.led",
               "Nodes.members|Nodes.serving|Replica.(members|unreachable)",
+              "BalancingRounds.*|PlacementRule.cooldowns",
               "ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
               "Activity.leaders|NodeHealth.contacts|Latencies.roundTrips|LinkProbes.measurements",
               "Controller.(responding|warnings)|Reports.(all|needed|usedBytes)|ReplicaRestarter.restarts",
@@ -57,6 +58,7 @@ public final class Footprint {
               "CleanMark.*",
               "DiskKeeper.candidates",
               // Limited by a constant.
+              "DataSettings.(own|agreed)",
               "QueryTime.debts", // repaid only when the next query arrives
               "file commit/.*|CommitFile.dirtyFiles",
               "file history/.*|MetricsHistory.writers.*|Sum.entries",

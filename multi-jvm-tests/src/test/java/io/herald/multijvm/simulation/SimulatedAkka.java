@@ -75,9 +75,8 @@ public final class SimulatedAkka {
   }
 
   /** The setup of a node's actor system, with some values of its configuration replaced. */
-  static BootstrapSetup setup(Map<String, Object> values) {
-    return BootstrapSetup.create(ConfigFactory.parseMap(values).withFallback(BASE))
-        .withClassloader(WITHOUT_MANIFESTS);
+  static BootstrapSetup setup(Config values) {
+    return BootstrapSetup.create(values.withFallback(BASE)).withClassloader(WITHOUT_MANIFESTS);
   }
 
   /** The executor of every dispatcher. */

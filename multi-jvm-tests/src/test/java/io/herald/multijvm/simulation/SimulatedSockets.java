@@ -42,6 +42,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Delayed;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
@@ -74,7 +75,13 @@ final class SimulatedSockets {
         new EventLoops(
             group,
             SocketApi.NIO,
-            any -> new ServerBootstrap().group(group).channelFactory(listeners).localAddress(any));
+            any -> new ServerBootstrap().group(group).channelFactory(listeners).localAddress(any)) {
+          /** Netty would stop them on a real thread. They end with their host. */
+          @Override
+          public CompletionStage<Void> shutDown() {
+            return CompletableFuture.completedStage(null);
+          }
+        };
   }
 
   /** Connects the running host. */

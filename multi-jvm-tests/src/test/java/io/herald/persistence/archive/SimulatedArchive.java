@@ -4,7 +4,6 @@ import akka.actor.ClassicActorSystemProvider;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.archive.SegmentArchive.Listed;
-import io.herald.persistence.journal.EmbeddedStore;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -36,10 +35,9 @@ public final class SimulatedArchive implements ObjectStore {
 
   /** Opens the archive for the running host. */
   public static SegmentArchive open(
-      ClassicActorSystemProvider system, Bucket bucket, ArchiveOwner.CopyListener onCopy) {
+      ClassicActorSystemProvider system, Bucket bucket, ArchiveOwner owner) {
     Duration timeout =
         system.classicSystem().settings().config().getDuration(ObjectArchive.TIMEOUT);
-    var owner = ArchiveOwner.open(EmbeddedStore.of(system).dataDirectory().path(), onCopy);
     return new ObjectArchive(
         system, "s3://bucket", new SimulatedArchive(bucket), timeout, HeapBudget.READS, 0, owner);
   }

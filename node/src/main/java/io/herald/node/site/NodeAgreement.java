@@ -3,6 +3,7 @@ package io.herald.node.site;
 import io.herald.cluster.membership.FormatState;
 import io.herald.cluster.membership.SharedState;
 import io.herald.cluster.membership.SiteState;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.file.FileStatus;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
@@ -44,7 +45,7 @@ public final class NodeAgreement implements SharedState {
   private volatile DataSettings state;
   private volatile Settings inEffect;
   private volatile List<String> warnings = List.of();
-  private final long startedNanos = System.nanoTime();
+  private final long startedNanos = NodeClock.monotonicNanos();
   private Map<String, String> values;
   private List<Object> inputs = List.of(); // lets received() skip unchanged input
   private CompletableFuture<Boolean> saved = CompletableFuture.completedFuture(false);
@@ -103,7 +104,8 @@ public final class NodeAgreement implements SharedState {
     missing.removeAll(others.keySet());
     boolean isEveryone = isMember && missing.isEmpty();
     boolean mustSave = !saved.getNow(true);
-    Set<Endpoint> overdue = System.nanoTime() - startedNanos > OVERDUE_NANOS ? missing : Set.of();
+    Set<Endpoint> overdue =
+        NodeClock.monotonicNanos() - startedNanos > OVERDUE_NANOS ? missing : Set.of();
     if (!inputs.equals(List.of(others, isEveryone, overdue))) {
       inputs = List.of(others, isEveryone, overdue);
       DataSettings before = state;

@@ -14,7 +14,6 @@ import io.herald.config.Settings;
 import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.SealedSegments;
 import io.herald.persistence.archive.ArchiveOwner;
-import io.herald.persistence.archive.ObjectArchive;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
@@ -29,13 +28,12 @@ import io.herald.persistence.journal.SiteIdFile;
 import io.herald.persistence.journal.StoreHealth;
 import io.herald.persistence.replicated.ReplicationService;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /** The embedded store: files in the node's data directory. The node closes the directory. */
-public final class EmbeddedNodeStore implements NodeStore {
+final class EmbeddedNodeStore implements NodeStore {
   private static final PersistencePlugins PLUGINS =
       new PersistencePlugins(
           "herald.persistence.embedded-journal",
@@ -47,11 +45,13 @@ public final class EmbeddedNodeStore implements NodeStore {
 
   private final Settings settings;
   private final DataDirectory directory;
+  private final StoreEnvironment environment;
   private EmbeddedStore store;
   private BackupSource backups;
   private volatile String uniqueName;
 
-  public EmbeddedNodeStore(Settings settings, DataDirectory directory) {
+  EmbeddedNodeStore(Settings settings, DataDirectory directory, StoreEnvironment environment) {
+    this.environment = environment;
     this.settings = settings;
     this.directory = directory;
   }
@@ -76,30 +76,22 @@ public final class EmbeddedNodeStore implements NodeStore {
     store = EmbeddedStore.of(system);
     uniqueName = SiteIdFile.of(directory.path());
     SealedSegments.compress(store);
+    Optional<SegmentArchive> archive =
+        environment.archive(
+            system, () -> ArchiveOwner.open(directory.path(), ArchiveOwner.CopyListener.NONE));
+    backups = BackupSource.of(store, archive);
     // The data directory lock makes this node the only writer, so no election is needed.
-    BrokerStore opened = forBroker(settings, system, store, SoleLeader.INSTANCE, Optional.empty());
-    backups = BackupSource.of(store, opened.archive());
-    return opened;
+    return forBroker(system, store, archive, SoleLeader.INSTANCE, Optional.empty());
   }
 
   /** Adapts the store for the broker; {@code replicas} is present if the store is replicated. */
   static BrokerStore forBroker(
-      Settings settings,
       ActorSystem<?> system,
       EmbeddedStore store,
+      Optional<SegmentArchive> archive,
       Leadership leadership,
       Optional<ReplicationService> replicas) {
-    Path directory = store.dataDirectory().path();
-    long restoredMillis = RestoreMark.millis(directory);
-    // With replication, detect a copied data directory even if no archive is configured.
-    // A copy has the original cluster's ID, so it could later modify that cluster's archive.
-    Optional<SegmentArchive> archive =
-        replicas.isPresent()
-            ? ObjectArchive.open(
-                system,
-                settings.archive(),
-                ArchiveOwner.open(directory, replicas.get()::markCopied))
-            : ObjectArchive.open(system, settings.archive());
+    long restoredMillis = RestoreMark.millis(store.dataDirectory().path());
     return new BrokerStore(
         PLUGINS,
         Optional.of(EventWriter.of(system)),

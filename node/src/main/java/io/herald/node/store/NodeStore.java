@@ -16,7 +16,6 @@ import io.herald.common.format.DataFormat;
 import io.herald.config.DataSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.node.tls.ClusterKeys;
 import io.herald.persistence.backup.BackupSource;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.replicated.ReplicationService;
@@ -33,14 +32,14 @@ import java.util.function.Supplier;
 /** The configured store; opened before the ActorSystem and closed after it. */
 public interface NodeStore extends ImportService.Store, AutoCloseable {
   /** Opens the configured store; exceptions have a one-line message for the operator. */
-  static NodeStore of(Settings settings, DataDirectory directory, Optional<ClusterKeys> keys)
+  static NodeStore of(Settings settings, DataDirectory directory, StoreEnvironment environment)
       throws Exception {
     return switch (settings.store().store()) {
       case EMBEDDED -> {
         ReplicatedNodeStore.rejectReplica(directory);
-        yield new EmbeddedNodeStore(settings, directory);
+        yield new EmbeddedNodeStore(settings, directory, environment);
       }
-      case REPLICATED -> new ReplicatedNodeStore(settings, directory, keys.orElseThrow());
+      case REPLICATED -> new ReplicatedNodeStore(settings, directory, environment);
       case CASSANDRA -> CassandraNodeStore.connect(settings, directory);
     };
   }

@@ -11,15 +11,18 @@ import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.DataFormat;
 import io.herald.config.BrokerSettings;
 import io.herald.config.ClusterSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
-import io.herald.node.tls.ClusterKeys;
 import io.herald.persistence.SealedSegments;
+import io.herald.persistence.archive.ArchiveOwner;
+import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.backup.BackupSource;
+import io.herald.persistence.journal.Compressor;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedStore;
@@ -28,7 +31,6 @@ import io.herald.persistence.journal.RepairReport;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.replicated.ReplicationService;
 import io.herald.persistence.replicated.disk.Detachment;
-import io.herald.persistence.replicated.ratis.RatisNode;
 import io.herald.persistence.replicated.settings.RaftTls;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import java.io.IOException;
@@ -39,7 +41,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -71,14 +72,15 @@ public final class ReplicatedNodeStore implements NodeStore {
 
   private final Settings settings;
   private final DataDirectory directory;
+  private final StoreEnvironment environment;
   private final ReplicationService replicas;
   private EmbeddedStore store;
   private BackupSource backups;
   private boolean isClosed;
 
   /** Blocks until this node's host name resolves, because its DNS record may not exist yet. */
-  ReplicatedNodeStore(Settings settings, DataDirectory directory, ClusterKeys keys)
-      throws IOException {
+  public ReplicatedNodeStore(
+      Settings settings, DataDirectory directory, StoreEnvironment environment) throws IOException {
     Path copies = directory.path().resolve(DataDirectory.RAFT);
     if (Detachment.hasBegun(copies)) {
       throw new IllegalStateException(
@@ -95,15 +97,17 @@ public final class ReplicatedNodeStore implements NodeStore {
           "Waiting until DNS resolves this node's own name, {}. Set"
               + " --cluster-bind-address to start without waiting",
           own.host());
-      LockSupport.parkNanos(POLL_INTERVAL.toNanos());
+      NodeRuntime.current().pause(POLL_INTERVAL.toNanos());
     }
     this.settings = settings;
     this.directory = directory;
-    ReplicaSettings replication = replicas(settings, directory.path(), keys);
-    this.replicas = new ReplicationService(replication, new RatisNode(replication));
+    this.environment = environment;
+    this.replicas =
+        environment.replication(replicas(settings, directory.path(), environment.raftTls()));
   }
 
-  private static ReplicaSettings replicas(Settings settings, Path directory, ClusterKeys keys) {
+  private static ReplicaSettings replicas(
+      Settings settings, Path directory, Optional<RaftTls> tls) {
     ClusterSettings cluster = settings.cluster();
     return new ReplicaSettings(
         cluster.clusterName(),
@@ -119,7 +123,7 @@ public final class ReplicatedNodeStore implements NodeStore {
         changeBytesMax(settings.broker()),
         keptLogBytes(DiskSpace.of(directory).totalBytes()),
         settings.store().catchUpRate(),
-        Optional.of(new RaftTls(keys.keyManager(), keys.trustManager(), keys::rejected)));
+        tls);
   }
 
   private static long keptLogBytes(long diskBytes) {
@@ -171,19 +175,32 @@ public final class ReplicatedNodeStore implements NodeStore {
 
   @Override
   public void beforeJoining(ActorSystem<?> system) throws IOException {
-    store = EmbeddedStore.of(system);
+    EmbeddedStore opened = EmbeddedStore.of(system);
     system.classicSystem().registerOnTermination(this::close); // stop Raft before the store
+    start(opened, new SealedSegments(opened));
+  }
+
+  /** Starts to replicate and compress a store. This part needs no actor system. */
+  public void start(EmbeddedStore opened, Compressor.Policy compressed) throws IOException {
+    store = opened;
     replicas.start(store);
-    SealedSegments.compress(store);
+    store.compression().start(compressed, SealedSegments.DELAY);
   }
 
   @Override
   public BrokerStore open(ActorSystem<?> system) {
-    BrokerStore opened =
-        EmbeddedNodeStore.forBroker(
-            settings, system, store, replicas.leadership(), Optional.of(replicas));
-    backups = replicas.startBackups(store, opened.archive());
-    return opened;
+    // Detect a copied data directory even if no archive is configured. A copy has the original
+    // cluster's ID, so it could later modify that cluster's archive.
+    ArchiveOwner owner = ArchiveOwner.open(directory.path(), replicas::markCopied);
+    Optional<SegmentArchive> archive = environment.archive(system, () -> owner);
+    startBackups(archive);
+    return EmbeddedNodeStore.forBroker(
+        system, store, archive, replicas.leadership(), Optional.of(replicas));
+  }
+
+  /** Starts to serve this node's part of backups. */
+  public void startBackups(Optional<SegmentArchive> archive) {
+    backups = replicas.startBackups(store, archive);
   }
 
   @Override

@@ -12,7 +12,6 @@ import io.herald.common.file.IoCallable;
 import io.herald.common.format.LaterFormatException;
 import io.herald.config.ArchiveSettings;
 import io.herald.persistence.archive.ArchiveException.Kind;
-import io.herald.persistence.archive.ArchiveOwner.CopyListener;
 import io.herald.persistence.archive.ObjectStore.Digest;
 import io.herald.persistence.archive.ObjectStore.Page;
 import io.herald.persistence.journal.ByteThrottle;
@@ -39,6 +38,7 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongUnaryOperator;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
@@ -117,17 +117,11 @@ public final class ObjectArchive implements SegmentArchive {
   /**
    * Opens the configured archive, if any, without contacting it. The archive is closed when the
    * actor system terminates.
+   *
+   * @param owner reads the data directory's owner ID; called only if there is an archive
    */
   public static Optional<SegmentArchive> open(
-      ClassicActorSystemProvider system, ArchiveSettings settings) {
-    return settings.isEnabled()
-        ? open(system, settings, ArchiveOwner.open(directory(system), CopyListener.NONE))
-        : Optional.empty();
-  }
-
-  /** Opens the archive for a data directory whose owner ID has been read. */
-  public static Optional<SegmentArchive> open(
-      ClassicActorSystemProvider system, ArchiveSettings settings, ArchiveOwner owner) {
+      ClassicActorSystemProvider system, ArchiveSettings settings, Supplier<ArchiveOwner> owner) {
     if (!settings.isEnabled()) {
       return Optional.empty();
     }
@@ -145,7 +139,7 @@ public final class ObjectArchive implements SegmentArchive {
             timeout,
             HeapBudget.READS,
             settings.archiveUploadRate(),
-            owner));
+            owner.get()));
   }
 
   private static Path directory(ClassicActorSystemProvider system) {

@@ -1,33 +1,21 @@
 package io.herald.multijvm.simulation;
 
 import io.herald.common.format.DataFormat;
-import io.herald.http.NodeStatus;
-import io.herald.http.response.HttpError;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.backup.BackupPart;
 import io.herald.persistence.backup.BackupSource;
-import io.herald.persistence.backup.Backups;
 import io.herald.persistence.backup.Position;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.OptionalLong;
-import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 
-/** Serves the points of a simulated node, as {@code io.herald.node.site.NodeBackups} does. */
-public final class SimulatedBackups implements NodeStatus.Points {
-  private final Backups backups;
+/** Tasks take no time, so without pauses hardly anything could happen during a capture. */
+final class SlowBackups {
+  private SlowBackups() {}
 
-  /** Call this on the node's host. */
-  public SimulatedBackups(BackupSource source) {
-    this.backups = new Backups(source, new RunningSite());
-  }
-
-  /** Tasks take no time, so without pauses hardly anything could happen during a capture. */
-  static BackupSource slow(BackupSource source, World world) {
+  static BackupSource of(BackupSource source, World world) {
     return new BackupSource() {
       @Override
       public DataFormat format() throws IOException {
@@ -101,29 +89,5 @@ public final class SimulatedBackups implements NodeStatus.Points {
     public void close() {
       part.close();
     }
-  }
-
-  private static final class RunningSite implements Backups.Site {
-    @Override
-    public String id() {
-      return "simulation";
-    }
-
-    @Override
-    public OptionalLong completedFreeze() {
-      return OptionalLong.empty();
-    }
-  }
-
-  @Override
-  public InputStream open(Set<String> topics) {
-    return backups.open(topics);
-  }
-
-  @Override
-  public InputStream follow(OptionalLong previous, byte[] positions) {
-    return backups
-        .follow(previous, Position.decode(positions))
-        .orElseThrow(() -> new HttpError(404, "POINT_NOT_FOUND", "send all positions"));
   }
 }
