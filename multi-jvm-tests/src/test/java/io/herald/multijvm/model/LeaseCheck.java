@@ -22,17 +22,24 @@ final class LeaseCheck {
   /** A follower decides within this time whether to take over, unless time leaps. */
   private static final long DECISION_NANOS = Duration.ofSeconds(10).toNanos();
 
-  /** After the checksum and the version, the head has the site ID and then the follower's. */
+  /** After the checksum and the version, the head has the fields of {@code Head}, in order. */
   private static final int SITE_OFFSET = 8;
 
   private final Run run;
   private final Tally situations;
   private Writer holder; // null unless a process has the lease
   private long renewedNanos;
+  private long first;
+  private long firstMax;
 
   LeaseCheck(Run run, Tally situations) {
     this.run = run;
     this.situations = situations;
+  }
+
+  /** Whether a late write has put back a head that lists expired points, until the next expiry. */
+  boolean isHeadOutdated() {
+    return first < firstMax;
   }
 
   /** The requests of one process. */
@@ -42,6 +49,9 @@ final class LeaseCheck {
     private final Set<String> allowed = new HashSet<>();
     private long claimedNanos;
     private long troubledUntilNanos;
+
+    /** Whether it has lost the lease to a running process, or taken it from one. */
+    boolean hasCompeted;
 
     Writer(Host host) {
       this.host = host;
@@ -73,12 +83,17 @@ final class LeaseCheck {
       if (holder != null && holder != this && holder.host.isAlive()) {
         situations.count(
             holder.startNanos < startNanos ? "lease taken over" : "lease taken back", true);
+        hasCompeted = true;
+        holder.hasCompeted = true;
         if (isReplacingHealthy()) {
           fail("a follower without faults has lost its lease");
         }
       }
       ByteBuffer bytes = ByteBuffer.wrap(head);
-      boolean isReleased = bytes.getLong(SITE_OFFSET + 2 + bytes.getShort(SITE_OFFSET)) == 0;
+      int lease = SITE_OFFSET + Short.BYTES + bytes.getShort(SITE_OFFSET);
+      boolean isReleased = bytes.getLong(lease) == 0;
+      first = bytes.getLong(lease + 4 * Long.BYTES);
+      firstMax = Math.max(firstMax, first);
       claimedNanos = holder == this ? claimedNanos : host.nanos();
       holder = isReleased ? null : this;
       renewedNanos = host.nanos();

@@ -205,7 +205,11 @@ final class SimulatedFollower {
 
     @Override
     public void expiryFailed(Exception failure) {
-      note("expire points", failure);
+      if (lease.hasCompeted && failure instanceof BackupException) {
+        run.note("the other follower may have expired that: " + failure);
+      } else {
+        note("expire points", failure);
+      }
     }
 
     @Override
@@ -278,7 +282,7 @@ final class SimulatedFollower {
             boolean isNewPoint = takesEffect && apply(key, effect);
             boolean verifies = (isDeletion && --deletions == 0) || kills;
             if (isNewPoint || verifies) {
-              audit.check(objects, verifies);
+              audit.check(objects, verifies && !leases.isHeadOutdated());
             }
             changesInFlight--;
             answered.complete(null);
@@ -320,7 +324,7 @@ final class SimulatedFollower {
   void stop() throws Exception {
     running.forEach(process -> process.host.kill());
     run.await(() -> "a change never arrives", () -> changesInFlight == 0);
-    audit.check(objects, true);
+    audit.check(objects, !leases.isHeadOutdated());
     run.await(() -> "a restore hangs", audit::isIdle);
     audit.stop();
     standby.stop();

@@ -33,6 +33,7 @@ public final class BackupWriter {
   private OptionalLong previous = OptionalLong.empty(); // the point that the index is exactly at
   private long objects;
   private long lastBytes;
+  private long checkedLapses;
 
   /** The site whose points are stored. */
   public interface Source {
@@ -80,8 +81,7 @@ public final class BackupWriter {
       BackupStream stream = inTransit(() -> new BackupStream(in));
       long number = newest == null ? 1 : newest.number() + 1;
       if (!lease.claim(stream.site(), number - 1)) {
-        index = null;
-        throw new IOException(destination.location() + " has been written to since it was read");
+        throw outdated();
       }
       lease.allow(stream.format());
       index.allow(stream.format());
@@ -158,6 +158,20 @@ public final class BackupWriter {
     return source.open(OptionalLong.empty(), List.copyOf(all.values())).orElseThrow();
   }
 
+  private IOException outdated() {
+    index = null;
+    return new IOException(destination.location() + " has been written to since it was read");
+  }
+
+  /** After a lapse, another follower may have deleted objects that this one's index still lists. */
+  private void checkIsNewest() throws IOException {
+    long lapses = lease.lapses();
+    if (lapses != checkedLapses && !destination.newest().equals(newest())) {
+      throw outdated();
+    }
+    checkedLapses = lapses;
+  }
+
   private Stored commit(long number, Point point, long addedBytes) throws IOException {
     boolean startsChain =
         chainStart == null
@@ -178,12 +192,14 @@ public final class BackupWriter {
             Frames.checksum(encoded),
             encoded.remaining());
     lease.check();
+    checkIsNewest();
     var unused = Workers.await(destination.bucket().put(key.key(), encoded));
     index.markStored();
     newest = key;
     chainStart = startsChain ? key : chainStart;
     lastBytes = addedBytes;
     lease.update(before -> before.withLast(number));
+    checkIsNewest();
     return new Stored(key, addedBytes + encoded.remaining(), damage);
   }
 }

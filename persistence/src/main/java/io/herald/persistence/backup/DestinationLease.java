@@ -28,6 +28,7 @@ final class DestinationLease {
   private Optional<Head> vacant = Optional.empty(); // used only by the thread that claims
   private Head head; // null until this process has claimed the destination; guarded by this
   private long renewedNanos; // guarded by this
+  private long lapses; // guarded by this
 
   DestinationLease(Destination destination, Duration interval, Optional<Duration> keep) {
     this.destination = destination;
@@ -42,6 +43,17 @@ final class DestinationLease {
   /** What this process has last written; empty unless it has claimed the destination. */
   synchronized Optional<Head> head() {
     return Optional.ofNullable(head);
+  }
+
+  /**
+   * A number that grows whenever this process has been silent for long enough to be replaced. A
+   * write of the head that arrives late takes the lease back, so {@link #check} may not notice.
+   */
+  synchronized long lapses() {
+    if (head != null && hasLapsed(head.lease(), renewedNanos)) {
+      lapses++;
+    }
+    return lapses;
   }
 
   /** Returns once it is clear that no other follower is running. Call it before reading points. */
@@ -147,6 +159,7 @@ final class DestinationLease {
 
   private void write(Head changed) throws IOException {
     destination.write(changed);
+    var unused = lapses(); // counts a write that was itself too slow
     head = changed;
     renewedNanos = NodeClock.monotonicNanos();
   }

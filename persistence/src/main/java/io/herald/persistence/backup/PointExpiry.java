@@ -42,7 +42,6 @@ record PointExpiry(Destination destination, DestinationLease lease) {
     long now = nowMillis(newest);
     Head before = lease.check();
     List<PointKey> points = destination.list(PointKey.PREFIX);
-    deleteObjects(points, before.first());
     Map<Long, Long> counts =
         points.stream().collect(Collectors.groupingBy(PointKey::number, Collectors.counting()));
     long first =
@@ -53,6 +52,10 @@ record PointExpiry(Destination destination, DestinationLease lease) {
             .filter(point -> point.endedMillis() <= now - before.keepMillis())
             .mapToLong(PointKey::number)
             .reduce(before.first(), Math::max);
+    // A late write can restore an old head, whose first point another follower has since expired.
+    if (first == before.first() || points.get(0).number() <= before.first()) {
+      deleteObjects(points, before.first());
+    }
     lease.update(current -> current.withFirst(first, now));
     destination
         .bucket()

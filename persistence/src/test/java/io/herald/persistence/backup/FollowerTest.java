@@ -553,6 +553,32 @@ class FollowerTest {
   }
 
   @Test
+  void aFollowerWhoseLateWriteTakesTheLeaseBackContinuesAfterTheOthersPoints() throws Exception {
+    Partition partition = store.partition("t");
+    partition.publish(new byte[10]);
+    Follower stalled = follower(Duration.ZERO);
+    PointKey oldest = take(stalled).key();
+    byte[] lateHead = objects.get(Destination.HEAD);
+    Follower second = follower(Duration.ZERO);
+    for (int point = 0; point < 4; point++) {
+      partition.publish(new byte[10]);
+      var unused = take(second);
+      second.expire();
+    }
+    PointKey others = destination.newest().orElseThrow();
+    assertThat(objects).doesNotContainKey(oldest.key());
+    objects.put(Destination.HEAD, lateHead);
+
+    assertThatThrownBy(() -> take(stalled)).hasMessageContaining("has been written to");
+    PointKey next = take(stalled).key();
+    stalled.expire();
+
+    assertThat(next.number()).isEqualTo(others.number() + 1);
+    assertThat(PointCheck.of(destination, Progress.NONE).damage()).isEmpty();
+    assertThat(restored(next)).isEqualTo(store.contents());
+  }
+
+  @Test
   void aDestinationBelongsToOneSiteAndOneFollower() throws Exception {
     store.partition("t");
     Follower first = follower(LONG);
