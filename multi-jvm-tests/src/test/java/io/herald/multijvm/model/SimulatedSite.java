@@ -1,5 +1,6 @@
 package io.herald.multijvm.model;
 
+import io.herald.common.text.GoDuration;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.persistence.backup.ContinuousBackup;
@@ -58,11 +59,17 @@ final class SimulatedSite implements ContinuousBackup.Site {
     return Optional.of(new ByteArrayInputStream(response.body(), 0, received));
   }
 
-  /** The simulated nodes have no site state, in which they could record it. */
   @Override
   public Optional<String> reportStored(long beganMillis, Duration interval) {
-    run.note("the follower reports the point that began at " + beganMillis);
-    return Optional.empty();
+    String path =
+        "/backup/stored?began=" + beganMillis + "&interval=" + GoDuration.format(interval);
+    try {
+      Deployment.Response response = post(path, new byte[0]);
+      situations.count("reported point", response.status() == 200);
+      return response.status() == 200 ? Optional.empty() : Optional.of(response.text());
+    } catch (IOException failure) {
+      return Optional.of(failure.toString());
+    }
   }
 
   /** No step promotes a standby, so this call is always wrong. */

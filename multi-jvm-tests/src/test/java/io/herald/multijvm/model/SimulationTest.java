@@ -42,6 +42,7 @@ class SimulationTest {
           "hidden segment",
           "checked point",
           "continued point",
+          "reported point",
           "expired point",
           "restored point",
           "repeated capture",
