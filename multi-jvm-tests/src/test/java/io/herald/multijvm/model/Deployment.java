@@ -159,6 +159,9 @@ abstract class Deployment<N extends Deployment.Node> implements AutoCloseable {
   /** Checks that the follower, if there is one, stores a last point. All faults have ended. */
   void finishBackups() throws Exception {}
 
+  /** Stops the follower if its standby has been promoted, once it has frozen the site. */
+  void finishSwitchover() throws Exception {}
+
   /** Whether another script may follow. */
   abstract boolean isReusable();
 

@@ -45,6 +45,10 @@ final class Faults {
           "kill-follower",
           "second-follower",
           "kill-standby",
+          "freeze",
+          "unfreeze",
+          "promote",
+          "reopen",
           "small-disk",
           "archive",
           "damage-object",
@@ -54,6 +58,7 @@ final class Faults {
           "fail-disk",
           "hide-segment",
           "isolate",
+          "mute",
           "bad-links",
           "transfer",
           "old-counters",
@@ -110,6 +115,9 @@ final class Faults {
       }
       case "/cluster/remove" -> shrink(step);
       case "/cluster/recover" -> recover(step);
+      case "freeze" -> freeze(step);
+      case "unfreeze" -> run.freezes.unfreeze(run.node(step), step.is("confirm"));
+      case "reopen" -> reopen();
       case "backup" -> backUp(step);
       case "restore" -> restore(step);
       case "small-disk" -> {
@@ -140,6 +148,7 @@ final class Faults {
   private void age(Step step) throws Exception {
     run.closeConsumers(null);
     startNodes();
+    reopen(); // a frozen site deletes nothing
     expireChannels();
     deployment.inject(step);
   }
@@ -240,6 +249,24 @@ final class Faults {
     deployment.heal();
     failArchive("");
     startNodes();
+    reopen();
+  }
+
+  /** Asks twice, because three nodes need about as long as one request waits. */
+  private void freeze(Step step) throws InterruptedException {
+    if (!run.freezes.freeze(run.node(step), false).isOk()) {
+      var unused = run.freezes.freeze(run.node(step), false);
+    }
+  }
+
+  /** Makes sure that the site is open, which ends the short faults and a switchover. */
+  private void reopen() throws Exception {
+    if (run.freezes.mayBeFrozen()) {
+      deployment.heal();
+      startNodes();
+      deployment.finishSwitchover();
+      run.freezes.reopen();
+    }
   }
 
   private void backUp(Step step) throws InterruptedException {
@@ -273,6 +300,7 @@ final class Faults {
       Call call = run.history.begin();
       run.history.restore(backup.call(), call);
       stop(deployment.nodes, true);
+      run.freezes.onRestore();
       bucket.objects().clear();
       backup.restoration().run();
       run.end(call, Outcome.OK);

@@ -435,6 +435,49 @@ final class Generator {
               DEAD_LETTERS_DURING_POINTS,
               "{restore point={0|0|1|5};" + FOLLOW + "|" + DEAD_LETTERS_DURING_POINTS + "}"));
 
+  /** Topics a and b usually have different leaders. */
+  private static final String PUBLISHES = "PUB a;/pub b";
+
+  /** A node may miss a freeze, or forget it. Other steps run while the site is frozen. */
+  private static final String FROZEN =
+      "{mute millis={4000|9000}|mute millis=9000|kill|*|};{freeze|freeze|freeze & MPUB T batches=20 count=2};"
+          + PUBLISHES
+          + ";{power-cut all=true|power-cut all=true|power-cut|crash|restart|*};"
+          + PUBLISHES
+          + ";{*|};{"
+          + FOLLOW
+          + ";wait millis=1500|}";
+
+  /** The steps of a freeze and of a switchover. Each template ends with an open site. */
+  private static final Feature SWITCHOVERS =
+      new Feature(
+          "switchovers",
+          50,
+          Store::isSimulated,
+          "",
+          List.of(
+              FROZEN
+                  + ";{unfreeze;"
+                  + PUBLISHES
+                  + ";{freeze;"
+                  + PUBLISHES
+                  + "|}|unfreeze & freeze;"
+                  + PUBLISHES
+                  + "|};reopen",
+              FOLLOW
+                  + ";"
+                  + SUB
+                  + ";"
+                  + FROZEN
+                  + ";promote;wait millis={600|2500};unfreeze;"
+                  + PUBLISHES
+                  + ";{restore point=0|};reopen",
+              FOLLOW
+                  + ";wait millis=600;{*|};promote & MPUB T batches=20 count=2;{kill-follower write={1|3}|second-follower|*|};"
+                  + "wait millis={600|2500|5000};{power-cut all=true|crash|*|};unfreeze;"
+                  + PUBLISHES
+                  + ";{unfreeze confirm=true;PUB T|restore point=0|};reopen"));
+
   private final Random random;
   private final Store store;
   private final boolean spansMonths;
@@ -502,6 +545,7 @@ final class Generator {
           spansMonths ? expand("{settle|};age for={80h|170h|260h}") : new ArrayList<>();
       ending.addAll(expand(ending()));
       addFollower(lines, only);
+      addSwitchovers(lines, only);
       lines.addAll(ending);
     }
     return new Script(lines);
@@ -515,6 +559,16 @@ final class Generator {
         lines.addAll(at, expand(pick(FOLLOWER.steps())));
       }
       lines.addAll(1, setup); // the first step may have to be old-counters
+    }
+  }
+
+  private void addSwitchovers(List<String> lines, Set<String> only) {
+    templates.removeAll(FOLLOWER.steps());
+    List<String> others = List.copyOf(templates);
+    var unused = choose(List.of(SWITCHOVERS), 1, only);
+    templates.retainAll(others); // * must not nest them
+    for (int n = 0; n < 2 && chosen.contains(SWITCHOVERS.name()); n++) {
+      lines.addAll(1 + random.nextInt(lines.size()), expand(pick(SWITCHOVERS.steps())));
     }
   }
 

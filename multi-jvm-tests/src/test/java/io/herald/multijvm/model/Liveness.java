@@ -287,6 +287,7 @@ final class Liveness {
     long now = run.history.now();
     TopicHistory topic = channel.topic;
     return !run.history.wasDiskSmall
+        && !run.freezes.mayBeFrozen()
         && channel.exists.is(true, now, now)
         && Stream.of(channel.isPaused, topic.isPaused, topic.isOrdered)
             .allMatch(each -> each.is(false, now, now))

@@ -316,7 +316,10 @@ final class Operator {
       for (ChannelHistory channel : topic.channels) {
         JsonNode shown = find(reply.json(), channel);
         expect(channel.exists, !shown.isMissingNode(), from, channel + " exists");
-        expect(channel.isPaused, shown.path("paused").asBoolean(), from, channel + " is paused");
+        boolean isPaused = shown.path("paused").asBoolean();
+        if (!isPaused || !run.freezes.mayBeFrozen()) { // a freeze shows as a pause
+          expect(channel.isPaused, isPaused, from, channel + " is paused");
+        }
         for (JsonNode partition : reply.json().path("partitions")) {
           // A partition also reports a pause while it does not deliver for other reasons.
           if (!find(partition, channel).path("paused").asBoolean(true)) {

@@ -74,6 +74,7 @@ final class PointAudit {
               .check(point.isDamaged());
           checked.add(point);
           situations.count("checked point", true);
+          situations.count("final point", point.isFinal());
         }
         if (!points.isEmpty() && unchecked.element().verifiesAllPoints()) {
           verify(destination, points.get(0), points.get(points.size() - 1));

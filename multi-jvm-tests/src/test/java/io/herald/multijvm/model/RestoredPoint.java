@@ -3,6 +3,7 @@ package io.herald.multijvm.model;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.apps.backup.OfflineTopic;
+import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.ChannelHistory;
 import io.herald.multijvm.faults.history.PointRule;
 import io.herald.multijvm.faults.history.TopicHistory;
@@ -27,9 +28,15 @@ final class RestoredPoint {
   RestoredPoint(Run run, Path directory, Point point) {
     this.run = run;
     this.directory = directory;
-    this.rule =
-        new PointRule(
-            run.history.between(point.beganMillis(), point.endedMillis()), run.deployment.limits());
+    // A site that has stayed frozen has not changed, so its final point must have its state now.
+    boolean isCurrent =
+        point.isFinal() && run.freezes.isStillFrozen(point.beganMillis(), point.beganMillis());
+    long now = run.history.now();
+    Call call =
+        isCurrent
+            ? run.history.between(now, now)
+            : run.history.between(point.beganMillis(), point.endedMillis());
+    this.rule = new PointRule(call, run.deployment.limits(), isCurrent);
   }
 
   /** {@code isDamaged} is whether the point says that the node could not read some records. */

@@ -57,6 +57,7 @@ final class Run {
 
   final Deployment<?> deployment;
   final ExecutorService threads = NodeRuntime.current().pool("model", 64);
+  final Freezes freezes = new Freezes(this);
   final Tally tally;
   final History history;
   final List<TopicHistory> topics;

@@ -333,7 +333,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   }
 
   @Override
-  void inject(Step step) throws IOException {
+  void inject(Step step) throws Exception {
     Machine machine = node(step.number("node", 0));
     int millis = step.number("millis", 0);
     switch (step.verb()) {
@@ -355,6 +355,12 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
       case "kill-standby" ->
           Optional.ofNullable(follower)
               .ifPresent(its -> its.standby.killAt(step.number("write", 1)));
+      case "promote" -> {
+        if (follower != null) {
+          follower.promote(step);
+        }
+      }
+      case "mute" -> repairLater(step, world.mute(machine.index));
       case "age" -> age(step.millis("for"));
       case "downtime" -> stayDown(step);
       case "isolate" -> repairLater(step, world.cut(linksOf(machine.index, step.text("links"))));
@@ -671,6 +677,18 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
                   restore(disk -> StoreFiles.restore(disk, stopped.destination(), point));
                   situations.count("restored point", true);
                 }));
+  }
+
+  @Override
+  void finishSwitchover() throws Exception {
+    if (follower != null && follower.standby.isPromoted()) {
+      run.closeConsumers(null); // a freeze waits for the messages in flight
+      world.captureMillis = 0;
+      if (bucket.faults().isEmpty() && !run.history.wasDiskSmall) {
+        follower.awaitFence();
+      }
+      stopFollower();
+    }
   }
 
   @Override

@@ -58,6 +58,7 @@ final class SimulatedFollower {
   private boolean killsOnlyInExpiry;
   private int changesInFlight;
   private long newestBegan;
+  private boolean hasFenced;
   private String problem = "";
 
   SimulatedFollower(Run run, Tally situations, Step first) {
@@ -142,6 +143,8 @@ final class SimulatedFollower {
       try {
         new ContinuousBackup(site, new FaultyStore(this).open(), interval, Optional.of(keep), this)
             .follow(new StopRequest());
+        running.remove(this); // it has frozen a superseded site
+        host.kill();
       } catch (IOException failure) {
         note("continue", failure);
         situations.count(hasStored ? "replaced follower exits" : "second follower exits", true);
@@ -225,6 +228,8 @@ final class SimulatedFollower {
     @Override
     public void frozen(PointKey last) {
       run.note("the site is frozen at " + last);
+      hasFenced = true;
+      situations.count("fenced site", true);
     }
   }
 
@@ -311,12 +316,31 @@ final class SimulatedFollower {
     }
   }
 
-  /** Checks that it stores a new point once its faults have ended. The nodes must have none. */
-  void awaitPoint() throws Exception {
-    long now = run.history.now();
+  /** Promotes the standby, and lets the follower continue until it has frozen the site. */
+  void promote(Step step) {
+    run.freezes.expect();
+    standby.promote();
+    follow(Step.parse("follow points=100 interval=400 node=" + step.number("node", 0)));
+  }
+
+  /** Checks that it freezes a superseded site once its faults have ended. */
+  void awaitFence() throws Exception {
+    if (!hasFenced) {
+      followWithoutFaults();
+      run.await(() -> "the superseded site is not frozen; " + problem, () -> hasFenced);
+    }
+  }
+
+  private void followWithoutFaults() {
     changesToKill = 0;
     stall = null;
     follow(Step.parse("follow points=100000 interval=1000"));
+  }
+
+  /** Checks that it stores a new point once its faults have ended. The nodes must have none. */
+  void awaitPoint() throws Exception {
+    long now = run.history.now();
+    followWithoutFaults();
     run.await(() -> "no point is stored; " + problem, () -> newestBegan >= now);
   }
 

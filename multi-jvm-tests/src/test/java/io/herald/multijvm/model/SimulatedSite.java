@@ -72,11 +72,20 @@ final class SimulatedSite implements ContinuousBackup.Site {
     }
   }
 
-  /** No step promotes a standby, so this call is always wrong. */
   @Override
-  public boolean freeze() {
-    run.fail(new Finding(Invariant.I16_BACKED_UP, "a site is frozen without a promotion"));
-    return false;
+  public boolean freeze() throws IOException {
+    if (!run.freezes.mayBeFrozen()) {
+      run.fail(new Finding(Invariant.I17_FROZEN, "a site is frozen without a promotion"));
+    }
+    try {
+      Run.Reply reply = run.freezes.freeze(run.deployment.node(node), true);
+      if (!reply.isOk() && !reply.json().toString().contains("FREEZE_PENDING")) {
+        throw new IOException("cannot freeze the site: " + reply.json());
+      }
+      return reply.isOk();
+    } catch (InterruptedException impossible) {
+      throw new AssertionError(impossible);
+    }
   }
 
   private Deployment.Response post(String path, byte[] body) throws IOException {

@@ -9,6 +9,7 @@ import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Point;
+import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.backup.Standby;
@@ -17,6 +18,7 @@ import io.herald.persistence.journal.DataDirectoryException;
 import java.io.IOException;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 
 /**
  * Runs the real {@link Standby}, as {@code herald restore --follow} under a supervisor does. It
@@ -30,6 +32,7 @@ final class SimulatedStandby implements Standby.Listener {
   private final SimulatedDisk disk = new SimulatedDisk(simulation, "standby", 1L << 30);
   private Host host;
   private PointKey reached; // null until this process has reached a point
+  private PointKey promoted; // null until a promotion has completed
   private String problem = "";
 
   SimulatedStandby(Run run, Tally situations, NavigableMap<String, byte[]> objects) {
@@ -70,6 +73,41 @@ final class SimulatedStandby implements Standby.Listener {
     } catch (IOException failure) {
       fail("the standby exits", failure);
     }
+  }
+
+  /**
+   * Runs {@code herald restore --promote} on another directory, and waits. The following standby
+   * must end at the same point.
+   */
+  void promote() {
+    Host operator = simulation.new Host("promotion", 64 << 20);
+    var other = new SimulatedDisk(simulation, "promoted", 1L << 30);
+    other.mount(operator, operator::kill);
+    Host.running()
+        .await(CompletableFuture.runAsync(() -> promoteTo(other), operator.lane("main", 1)));
+    operator.kill();
+  }
+
+  private void promoteTo(SimulatedDisk other) {
+    Destination destination = new MemoryStore(objects).open();
+    try {
+      PointCheck.Result result =
+          new Standby(destination, other.path(), null, this).promote(Progress.NONE);
+      promoted = destination.promoted().orElseThrow();
+      run.note("the standby is promoted at " + promoted);
+      new RestoredPoint(run, other.path(), result.point()).check(promoted.isDamaged());
+      situations.count(promoted.isFinal() ? "planned switchover" : "unplanned switchover", true);
+    } catch (Finding finding) {
+      run.fail(finding);
+    } catch (IOException failure) {
+      if (objects.keySet().stream().anyMatch(key -> key.startsWith("points/"))) {
+        fail("the promotion fails", failure);
+      }
+    }
+  }
+
+  boolean isPromoted() {
+    return promoted != null;
   }
 
   private void fail(String what, IOException failure) {
@@ -118,12 +156,12 @@ final class SimulatedStandby implements Standby.Listener {
   /** Ends the process once it has caught up with a destination that no longer changes. */
   void stop() throws Exception {
     Destination destination = new MemoryStore(objects).open();
-    Optional<PointKey> newest = destination.newest();
+    Optional<PointKey> newest = isPromoted() ? Optional.of(promoted) : destination.newest();
     run.await(
         () -> "the standby stays at " + reached + "; " + problem,
         () ->
             newest.equals(Optional.ofNullable(reached))
-                || (reached != null && !destination.hasMovedOn(reached.number())));
+                || (reached != null && !isPromoted() && !destination.hasMovedOn(reached.number())));
     host.kill();
   }
 }

@@ -75,7 +75,7 @@ final class SimulatedHeartbeats implements Membership {
     var own = new Heartbeat(shared.settings(), shared.site(), shared.formats());
     Endpoint self = World.endpoint(node.index);
     for (SimulatedNode other : node.world.running) {
-      if (other != node) {
+      if (other != node && !node.world.isMuted(node) && !node.world.isMuted(other)) {
         node.world.send(
             node,
             other.address,

@@ -31,10 +31,12 @@ import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
+import io.herald.http.LookupRoutes;
 import io.herald.http.NodeInfo;
 import io.herald.http.NsqdRoutes;
 import io.herald.http.route.HttpGate;
 import io.herald.http.server.HttpRuntime;
+import io.herald.http.server.HttpSite;
 import io.herald.lookup.announce.Listing;
 import io.herald.lookup.announce.Nsqlookupds;
 import io.herald.lookup.registry.LookupRegistry;
@@ -87,6 +89,7 @@ public final class SimulatedNode {
   SimulatedHeartbeats heartbeats; // null until it has joined
   private TcpListener tcp;
   private HttpRuntime http;
+  private LookupRoutes lookupRoutes;
   private NsqdRoutes routes; // null unless the port is open
 
   /** The sizes and timeouts that the seed chooses for all nodes, most of them tiny. */
@@ -219,7 +222,7 @@ public final class SimulatedNode {
     return with(parsed, "settings", all);
   }
 
-  /** The NSQ port and nsqd's HTTP routes, without an HTTP server or lookups. */
+  /** The NSQ port and the HTTP routes, without an HTTP server or lookups. */
   private final class Ports implements NodePorts {
     @Override
     public Membership join(ActorSystem<Void> started, SharedState shared) {
@@ -240,6 +243,11 @@ public final class SimulatedNode {
     }
 
     @Override
+    public void attach(LocalBroker broker) {
+      broker.servingPeers(heartbeats::reachable);
+    }
+
+    @Override
     public void open() {
       LocalBroker broker = core.broker();
       Settings settings = loaded.settings();
@@ -253,12 +261,15 @@ public final class SimulatedNode {
                   Authenticator.none(),
                   new YouzanCommands(broker)));
       http = HttpRuntime.of(system);
+      HttpGate gate = HttpGate.open(system, settings);
+      LookupRegistry registry = LookupRegistry.start(system, RegistryRules.DEFAULT);
+      lookupRoutes = new LookupRoutes(http, gate, registry, core.status());
       routes =
           new NsqdRoutes(
               http,
-              HttpGate.open(system, settings),
+              gate,
               broker,
-              LookupRegistry.start(system, RegistryRules.DEFAULT),
+              registry,
               new Nsqlookupds(system, List.of(), Nsqlookupds.Timing.of(Duration.ofSeconds(5))),
               loaded,
               () -> new NodeInfo(host.name, 4150, 4151, broker.stats().startedAt()),
@@ -300,8 +311,8 @@ public final class SimulatedNode {
   public Optional<HttpResponse> request(HttpRequest request) throws IOException {
     Host client = Host.running();
     client.pause(world.simulation.delay(200));
-    NsqdRoutes open = routes;
-    if (open == null || !host.isAlive()) {
+    HttpSite open = request.getUri().path().startsWith("/cluster/") ? lookupRoutes : routes;
+    if (routes == null || !host.isAlive()) {
       throw new ConnectException("Connection refused");
     }
     CompletableFuture<HttpResponse> response = new CompletableFuture<>();

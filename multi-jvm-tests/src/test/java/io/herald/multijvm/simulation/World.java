@@ -42,6 +42,7 @@ public final class World {
   final List<SimulatedNode> running = new ArrayList<>();
   private final Map<List<SimulatedNode>, Link> links = new HashMap<>();
   private final List<Cut> cuts = new ArrayList<>(); // once for each fault that causes it
+  private final List<Integer> muted = new ArrayList<>(); // once for each fault
   private int resetPercent;
   private int delayMillis;
 
@@ -92,6 +93,23 @@ public final class World {
     resetPercent = percent;
     delayMillis = millis;
     updateRaft();
+  }
+
+  /**
+   * Drops only the heartbeats to and from a node, which have their own connection. Returns the task
+   * that ends this.
+   */
+  public Runnable mute(int node) {
+    List<Integer> unrepaired = new ArrayList<>(List.of(node));
+    muted.add(node);
+    return () -> {
+      unrepaired.forEach(muted::remove);
+      unrepaired.clear();
+    };
+  }
+
+  boolean isMuted(SimulatedNode node) {
+    return muted.contains(node.index);
   }
 
   private void updateRaft() {

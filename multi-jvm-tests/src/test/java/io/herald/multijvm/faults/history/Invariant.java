@@ -33,5 +33,7 @@ public enum Invariant {
   /** A finished or expired message is stored for its retention age, and then deleted. */
   I15_RETAINED,
   /** Every point of a backup restores, and has the state from between its begin and its end. */
-  I16_BACKED_UP
+  I16_BACKED_UP,
+  /** A frozen site acknowledges nothing until it is unfrozen, and its final point lacks nothing. */
+  I17_FROZEN
 }

@@ -13,8 +13,11 @@ public final class PointRule {
 
   private final Call point;
   private final Limits limits;
+  private final boolean isFinal;
 
-  public PointRule(Call point, Limits limits) {
+  /** If the point {@code isFinal}, the rule is I17, which does not excuse recent finishes. */
+  public PointRule(Call point, Limits limits, boolean isFinal) {
+    this.isFinal = isFinal;
     this.point = point;
     this.limits = limits;
   }
@@ -74,7 +77,8 @@ public final class PointRule {
     return !topic.mayLoseStoredFins
         && !topic.history.wasDiskSmall
         && topic.history.restores.isEmpty()
-        && channel.hasFinished(message, point.begin - RECENT_MILLIS, point.end(), limits)
+        && channel.hasFinished(
+            message, point.begin - (isFinal ? 0 : RECENT_MILLIS), point.end(), limits)
         && !channel.mayBeDeadLetter(message, point.end());
   }
 
@@ -82,7 +86,9 @@ public final class PointRule {
   public void check(boolean condition, String problem, Object... arguments) {
     if (!condition) {
       String subject = "the point from %d to %d ".formatted(point.begin, point.end());
-      throw new Finding(Invariant.I16_BACKED_UP, subject + String.format(problem, arguments));
+      throw new Finding(
+          isFinal ? Invariant.I17_FROZEN : Invariant.I16_BACKED_UP,
+          subject + String.format(problem, arguments));
     }
   }
 }
