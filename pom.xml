@@ -84,6 +84,7 @@
     <tomlj.version>1.1.1</tomlj.version>
     <hdrhistogram.version>2.2.2</hdrhistogram.version>
     <bouncycastle.version>1.87</bouncycastle.version>
+    <httpclient.version>5.6.5</httpclient.version>
     <re2j.version>1.8</re2j.version>
     <aws-sdk.version>2.61.5</aws-sdk.version>
     <zstd-jni.version>1.5.7-9</zstd-jni.version>
@@ -386,6 +387,11 @@
         <groupId>software.amazon.awssdk</groupId>
         <artifactId>url-connection-client</artifactId>
         <version>${aws-sdk.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.apache.httpcomponents.client5</groupId>
+        <artifactId>httpclient5</artifactId>
+        <version>${httpclient.version}</version>
       </dependency>
       <dependency>
         <groupId>com.google.re2j</groupId>

@@ -24,6 +24,12 @@
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
+    <!-- Only for WebClient, which the Java client does not use. -->
+    <dependency>
+      <groupId>org.apache.httpcomponents.client5</groupId>
+      <artifactId>httpclient5</artifactId>
+      <optional>true</optional>
+    </dependency>
     <!-- Only for RegexSet, which clients do not use. -->
     <dependency>
       <groupId>com.google.re2j</groupId>

@@ -49,16 +49,8 @@ public final class Main {
     preset("java.util.concurrent.ForkJoinPool.common.parallelism", Integer.toString(threads));
     // Otherwise Netty loads Flight Recorder to register events that are not recorded by default.
     preset("io.netty.jfr.enabled", "false");
-    // HttpDialer puts a resolved IP address in the URL, so it must set the Host header.
-    System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
-    // Anyone can register as an nsqd, which the console then queries, so limit the memory
-    // that a hostile server can use. By default, the JDK accepts 384 KiB of response
-    // headers and keeps any number of idle connections.
+    // By default, the JDK accepts 384 KiB of response headers.
     preset("jdk.http.maxHeaderSize", "16384");
-    preset("jdk.httpclient.connectionPoolSize", "256");
-    // Close idle connections after four seconds. Some servers close them after five, and a NAT
-    // gateway or load balancer may drop them silently.
-    preset("jdk.httpclient.keepalive.timeout", "4");
     // The JDK aborts the handshake if the SNI host name contains an underscore, as Docker names do.
     // Disabling the extension skips that check, and a node has only one certificate anyway.
     preset("jdk.tls.server.disableExtensions", "server_name");

@@ -131,6 +131,9 @@ public final class TrainingRun {
     InputStream console = System.in;
     System.setIn(input);
     herald("publish", address, "tools");
+    System.setIn(new ByteArrayInputStream("message".getBytes(US_ASCII)));
+    herald(
+        "pipe", "from", "stdin", "to", "http", "--post=" + node.url("http") + "/pub?topic=tools");
     System.setIn(console);
     herald("tail", address, "-n", "1", "tools");
     herald("topic", "list", address, "--interval=0");

@@ -10,19 +10,18 @@ import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
 import io.herald.client.Producer;
-import io.herald.common.http.HttpDialer;
-import io.herald.common.http.HttpUrl;
 import io.herald.common.http.UrlDialer;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
 import io.herald.testkit.Loopback;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLContext;
@@ -100,10 +99,9 @@ class SeveralAddressesTest {
     }
 
     private static String withHttpClient(String url, SSLContext tls) {
-      HttpClient client = HttpClient.newBuilder().sslContext(tls).build();
-      return HttpDialer.send(client, HttpUrl.request(url).build(), BodyHandlers.ofString())
-          .join()
-          .body();
+      Duration limit = Duration.ofMinutes(1);
+      var client = new WebClient(WebClient.Servers.CONFIGURED, tls, null, limit, Runnable::run);
+      return new String(client.send(new WebRequest(url, limit)).join().body, UTF_8);
     }
 
     private static String withUrlConnection(String url, SSLContext tls) throws IOException {

@@ -14,6 +14,8 @@ import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TrustedClient;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebClient.Servers;
 import io.herald.config.AuthSettings;
 import io.herald.config.Settings;
 import io.herald.http.response.ClusterResponse;
@@ -28,7 +30,6 @@ import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
-import java.net.http.HttpClient;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -133,7 +134,7 @@ public final class ConsoleSite implements HttpSite {
             cluster,
             () -> settings.store().store().isShared()),
         Optional.of(broker),
-        client(tls, Nodes.SHORT_TIMEOUT, runtime));
+        servers -> new TrustedClient(tls, servers, Nodes.SHORT_TIMEOUT, runtime.executor()));
   }
 
   /**
@@ -143,8 +144,11 @@ public final class ConsoleSite implements HttpSite {
    */
   public static ConsoleSite alone(
       HttpRuntime runtime, Settings settings, HttpSite config, Supplier<ClientTls> tls) {
-    Supplier<HttpClient> client = client(tls, settings.auth().httpClientConnectTimeout(), runtime);
-    Upstream upstream = new Upstream(settings.upstream(), client, runtime.executor());
+    Duration timeout = settings.auth().httpClientConnectTimeout();
+    Function<Servers, Supplier<WebClient>> clients =
+        servers -> new TrustedClient(tls, servers, timeout, runtime.executor());
+    Upstream upstream =
+        new Upstream(settings.upstream(), clients.apply(Servers.NODES), runtime.executor());
     return new ConsoleSite(
         runtime,
         HttpGate.open(runtime.system(), settings),
@@ -158,7 +162,7 @@ public final class ConsoleSite implements HttpSite {
             upstream::cluster,
             () -> !upstream.cluster().leader().isEmpty()),
         Optional.empty(),
-        client);
+        clients);
   }
 
   private ConsoleSite(
@@ -167,13 +171,13 @@ public final class ConsoleSite implements HttpSite {
       Settings settings,
       Nodes.Place place,
       Optional<Broker> broker,
-      Supplier<HttpClient> client) {
+      Function<Servers, Supplier<WebClient>> clients) {
     this.runtime = runtime;
     this.gate = gate;
     this.place = place;
     this.sessions = new Sessions(settings.console(), System::nanoTime);
     boolean isAlone = settings.auth().auth() == AuthSettings.Auth.CERTIFICATE;
-    Nodes nodes = new Nodes(runtime, gate, place, isAlone, client);
+    Nodes nodes = new Nodes(runtime, gate, place, isAlone, clients.apply(Servers.NODES));
     CounterPoller poller = new CounterPoller(nodes, broker);
     this.root = settings.console().root();
     this.assets = new Assets(root);
@@ -181,6 +185,7 @@ public final class ConsoleSite implements HttpSite {
     this.views = new Views(gate, nodes, poller, place.cluster(), users);
     this.changes = new Changes(nodes, poller, place.lookups(), place.cluster());
     this.allNodes = new AllNodes(nodes, changes);
+    Supplier<WebClient> client = clients.apply(Servers.CONFIGURED);
     this.notifications = new Notifications(runtime, settings, users, client);
     this.graphite = new Graphite(settings, client);
     this.nsqadmin =
@@ -547,12 +552,5 @@ public final class ConsoleSite implements HttpSite {
 
   private static ByteString event(String kind, String json) {
     return ByteString.fromString("event: " + kind + "\ndata: " + json + "\n\n");
-  }
-
-  /** The client for other nodes and external servers. */
-  private static Supplier<HttpClient> client(
-      Supplier<ClientTls> tls, Duration connectTimeout, HttpRuntime runtime) {
-    return new TrustedClient(
-        tls, HttpClient.newBuilder().connectTimeout(connectTimeout).executor(runtime.executor()));
   }
 }

@@ -4,9 +4,12 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import akka.http.javadsl.model.ContentTypes;
 import akka.http.javadsl.model.HttpEntities;
+import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebResponse;
 import io.herald.config.Settings;
 import io.herald.console.NsqadminResponses.Rate;
 import io.herald.http.response.HeraldJson;
@@ -14,8 +17,6 @@ import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import java.io.IOException;
 import java.net.URLEncoder;
-import java.net.http.HttpClient;
-import java.net.http.HttpResponse;
 import java.util.Locale;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -35,7 +36,7 @@ final class Graphite {
   private final boolean isKnown;
   private final boolean isProxied;
 
-  Graphite(Settings settings, Supplier<HttpClient> client) {
+  Graphite(Settings settings, Supplier<WebClient> client) {
     String url = settings.console().graphiteUrl();
     this.server = new WebServer(client, url, settings.auth().httpClientRequestTimeout());
     this.intervalSeconds = Math.max(1, settings.statsd().statsdInterval().toSeconds());
@@ -59,24 +60,23 @@ final class Graphite {
         .thenApply(this::rate);
   }
 
-  private Rate rate(HttpResponse<byte[]> answer) {
+  private Rate rate(WebResponse answer) {
     JsonNode points;
     try {
-      points = HeraldJson.MAPPER.readTree(answer.body()).path(0).path("datapoints");
+      points = HeraldJson.MAPPER.readTree(answer.body).path(0).path("datapoints");
     } catch (IOException unreadable) {
       throw new IllegalStateException(
-          "Graphite rejected the request (status " + answer.statusCode() + ")", unreadable);
+          "Graphite rejected the request (status " + answer.status + ")", unreadable);
     }
-    if (answer.statusCode() != OK || points.isEmpty()) {
-      throw new IllegalStateException("Graphite sent no data (status " + answer.statusCode() + ")");
+    if (answer.status != OK || points.isEmpty()) {
+      throw new IllegalStateException("Graphite sent no data (status " + answer.status + ")");
     }
     double rise = points.path(0).path(0).asDouble(-1);
     return new Rate(rise < 0 ? "N/A" : String.format(Locale.ROOT, "%.2f", rise / intervalSeconds));
   }
 
   /** {@code GET /render?…}: proxies the request to Graphite, if {@code --proxy-graphite} is set. */
-  CompletionStage<akka.http.javadsl.model.HttpResponse> render(
-      String rawQuery, Cancellation cancellation) {
+  CompletionStage<HttpResponse> render(String rawQuery, Cancellation cancellation) {
     if (!isProxied) {
       throw new HttpError(404, "NOT_FOUND");
     }
@@ -89,20 +89,19 @@ final class Graphite {
                 LOG.warn("Graphite is not responding", HttpError.rootOf(failure));
                 throw new HttpError(502, "UPSTREAM_ERROR", "Graphite is not responding");
               }
-              return akka.http.javadsl.model.HttpResponse.create()
-                  .withStatus(answer.statusCode())
+              return HttpResponse.create()
+                  .withStatus(answer.status)
                   .withEntity(
                       HttpEntities.create(
                           answer
-                              .headers()
-                              .firstValue("content-type")
+                              .header("content-type")
                               .map(ContentTypes::parse)
                               .orElse(ContentTypes.APPLICATION_OCTET_STREAM),
-                          answer.body()));
+                          answer.body));
             });
   }
 
-  private CompletionStage<HttpResponse<byte[]>> get(Cancellation cancellation, String target) {
+  private CompletionStage<WebResponse> get(Cancellation cancellation, String target) {
     return cancellation.failing(server.get(target).toCompletableFuture(), Signal.CLOSED);
   }
 }

@@ -14,9 +14,9 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.common.http.BoundedBody;
-import io.herald.common.http.HttpUrl;
-import io.herald.common.http.ResponseDeadline;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
 import io.herald.http.response.ClusterResponse;
@@ -31,8 +31,6 @@ import io.herald.lookup.registry.Directory;
 import io.herald.lookup.registry.ProducerInfo;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.http.HttpClient;
-import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -93,7 +91,7 @@ final class Nodes {
   private final HttpGate gate;
   private final Place place;
   private final boolean isAlone;
-  private final Supplier<HttpClient> client;
+  private final Supplier<WebClient> client;
 
   /**
    * The combined limit for responses from all registered nsqds, because anyone can register as one.
@@ -255,7 +253,7 @@ final class Nodes {
       HttpGate gate,
       Place place,
       boolean isAlone,
-      Supplier<HttpClient> client) {
+      Supplier<WebClient> client) {
     this.gate = gate;
     this.runtime = runtime;
     this.place = place;
@@ -716,19 +714,17 @@ final class Nodes {
       String method,
       byte[] body,
       Duration timeout) {
-    java.net.http.HttpRequest.Builder request =
-        begin(node, httpsPort, target)
-            .timeout(timeout)
+    WebRequest request =
+        begin(node, httpsPort, target, timeout)
             .header("Accept", "application/vnd.nsq; version=1.0")
-            .method(method, java.net.http.HttpRequest.BodyPublishers.ofByteArray(body));
+            .method(method, body);
     credentials.forEach(request::header);
-    return receive(node, request.build(), user.cancellation(method, target))
+    return receive(node, request, target, user.cancellation(method, target))
         .handleAsync(
             (answer, failure) -> {
               if (failure == null) {
                 silent.remove(node.name());
-                return new Reply(
-                    answer.statusCode(), answer.body(), accountFor(node, user.memory()));
+                return new Reply(answer.status, answer.body, accountFor(node, user.memory()));
               }
               Throwable cause = HttpError.rootOf(failure);
               if (cause instanceof HttpError || cause instanceof BrokerException) {
@@ -750,10 +746,10 @@ final class Nodes {
    * Sends a request and charges the response to the budget as it arrives. Canceling it closes the
    * connection, which cancels the work on the other node.
    */
-  private CompletionStage<HttpResponse<byte[]>> receive(
-      Node node, java.net.http.HttpRequest request, Cancellation cancellation) {
+  private CompletionStage<WebResponse> receive(
+      Node node, WebRequest request, String target, Cancellation cancellation) {
     Signal until =
-        request.uri().getPath().equals("/channel/receive") ? Signal.INPUT_ENDED : Signal.CLOSED;
+        target.split("\\?", -1)[0].equals("/channel/receive") ? Signal.INPUT_ENDED : Signal.CLOSED;
     if (cancellation.has(until)) {
       return CompletableFuture.failedStage(Cancellation.error());
     }
@@ -761,9 +757,9 @@ final class Nodes {
     ResponseMemory memory = accountFor(node, new ResponseMemory(budget));
     long anyMax = ResponseMemory.bodyBytesMax(budget);
     long bytesMax = node.isHerald() ? anyMax : Math.min(anyMax, nsqdShare.bytesMax() / 3);
-    BoundedBody.Limit limit =
-        bytes -> {
-          BoundedBody.require(bytes, bytesMax);
+    WebRequest.Limit limit =
+        (status, bytes) -> {
+          WebRequest.require(bytes, bytesMax);
           memory.growTo(
               EXCHANGE_BYTES / 2 + 2 * bytes); // the chunks, plus the array that they are copied to
         };
@@ -771,8 +767,7 @@ final class Nodes {
         .thenCompose(
             built -> {
               memory.take(EXCHANGE_BYTES);
-              return cancellation.failing(
-                  ResponseDeadline.to(client.get(), built, head -> new BoundedBody(limit)), until);
+              return cancellation.failing(client.get().send(built.limit(limit)), until);
             })
         .whenComplete((answer, failure) -> memory.close());
   }
@@ -784,13 +779,13 @@ final class Nodes {
     }
   }
 
-  private static java.net.http.HttpRequest.Builder begin(Node node, int httpsPort, String target) {
+  private static WebRequest begin(Node node, int httpsPort, String target, Duration timeout) {
     try {
       String server =
           httpsPort == 0
               ? new Endpoint(node.host(), node.httpPort()).url("http")
               : new Endpoint(node.host(), httpsPort).url("https");
-      return HttpUrl.request(server + target);
+      return new WebRequest(server + target, timeout);
     } catch (IllegalArgumentException rejected) {
       throw new HttpError(502, SILENT, "it " + rejected.getMessage());
     }

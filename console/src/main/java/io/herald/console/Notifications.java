@@ -9,6 +9,8 @@ import akka.stream.QueueOfferResult;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebResponse;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.http.response.HeraldJson;
@@ -16,8 +18,6 @@ import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpRuntime;
 import io.herald.lookup.tcp.SocketName;
-import java.net.http.HttpClient;
-import java.net.http.HttpResponse;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -66,7 +66,7 @@ final class Notifications {
 
   /** Starts the queue if notifications are configured. */
   Notifications(
-      HttpRuntime runtime, Settings settings, AdminUsers users, Supplier<HttpClient> client) {
+      HttpRuntime runtime, Settings settings, AdminUsers users, Supplier<WebClient> client) {
     String url = settings.console().notificationHttpEndpoint();
     WebServer server = new WebServer(client, url, settings.auth().httpClientRequestTimeout());
     this.users = users;
@@ -86,7 +86,7 @@ final class Notifications {
         .post(HeraldJson.text(change))
         .handle(
             (answer, failure) -> {
-              if (failure != null || answer.statusCode() > STATUS_OK_MAX) {
+              if (failure != null || answer.status > STATUS_OK_MAX) {
                 LOG.warn(
                     "cannot send the notification for {} {}: --notification-http-endpoint {}",
                     change.action(),
@@ -97,9 +97,9 @@ final class Notifications {
             });
   }
 
-  private static String reason(HttpResponse<?> answer, Throwable failure) {
+  private static String reason(WebResponse answer, Throwable failure) {
     return failure == null
-        ? "returned status " + answer.statusCode()
+        ? "returned status " + answer.status
         : "is not responding: " + HttpError.rootOf(failure);
   }
 

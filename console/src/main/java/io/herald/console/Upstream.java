@@ -5,6 +5,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import io.herald.common.http.WebClient;
 import io.herald.config.Endpoint;
 import io.herald.config.UpstreamSettings;
 import io.herald.console.Nodes.Problem;
@@ -17,7 +18,6 @@ import io.herald.lookup.registry.Directory;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.protocol.name.ServerAddress;
 import java.io.IOException;
-import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -52,7 +52,7 @@ final class Upstream implements Directory, HttpSite {
   private static final Duration GREETING = Duration.ofSeconds(1);
 
   private final UpstreamSettings settings;
-  private final Supplier<HttpClient> client;
+  private final Supplier<WebClient> client;
   private final Executor executor;
   private final Map<String, Boolean> heralds = new ConcurrentHashMap<>(); // by node name
   private volatile List<Endpoint> lookupds;
@@ -74,7 +74,7 @@ final class Upstream implements Directory, HttpSite {
       List<ProducerInfo> silent,
       List<ClusterResponse> clusters) {}
 
-  Upstream(UpstreamSettings settings, Supplier<HttpClient> client, Executor executor) {
+  Upstream(UpstreamSettings settings, Supplier<WebClient> client, Executor executor) {
     this.settings = settings;
     this.client = client;
     this.executor = executor;
@@ -227,7 +227,7 @@ final class Upstream implements Directory, HttpSite {
         .thenApply(
             answer -> {
               try {
-                return HeraldJson.MAPPER.readTree(answer.body());
+                return HeraldJson.MAPPER.readTree(answer.body);
               } catch (IOException notJson) {
                 throw new HttpError(
                     502, Nodes.SILENT, address + " sent a response that is not JSON");
@@ -248,9 +248,9 @@ final class Upstream implements Directory, HttpSite {
               .handle(
                   (reply, failure) ->
                       HttpResponse.create()
-                          .withStatus(failure == null ? reply.statusCode() : 502)
+                          .withStatus(failure == null ? reply.status : 502)
                           .withEntity(
-                              HttpEntities.create(failure == null ? reply.body() : new byte[0])));
+                              HttpEntities.create(failure == null ? reply.body : new byte[0])));
       best = best.thenCombine(answer, (one, other) -> one.status().isSuccess() ? one : other);
     }
     return best.thenApplyAsync(Function.identity(), executor);

@@ -1,12 +1,11 @@
 package io.herald.console;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.common.http.BoundedBody;
-import io.herald.common.http.HttpUrl;
-import io.herald.common.http.ResponseDeadline;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -16,28 +15,18 @@ import java.util.function.Supplier;
  *
  * @param timeout the request timeout
  */
-record WebServer(Supplier<HttpClient> client, String url, Duration timeout) {
+record WebServer(Supplier<WebClient> client, String url, Duration timeout) {
   /** GETs a target relative to the URL. */
-  CompletionStage<HttpResponse<byte[]>> get(String target) {
-    return send(request(url.replaceFirst("/$", "") + target).GET());
+  CompletionStage<WebResponse> get(String target) {
+    return send(new WebRequest(url.replaceFirst("/$", "") + target, timeout));
   }
 
   /** POSTs JSON to the URL. */
-  CompletionStage<HttpResponse<byte[]>> post(String json) {
-    return send(
-        request(url)
-            .header("Content-Type", "application/json")
-            .POST(HttpRequest.BodyPublishers.ofString(json)));
+  CompletionStage<WebResponse> post(String json) {
+    return send(new WebRequest(url, timeout).post("application/json", json.getBytes(UTF_8)));
   }
 
-  private HttpRequest.Builder request(String target) {
-    return HttpUrl.request(target).timeout(timeout);
-  }
-
-  private CompletionStage<HttpResponse<byte[]>> send(HttpRequest.Builder request) {
-    return ResponseDeadline.to(
-        client.get(),
-        request.build(),
-        BoundedBody.upTo(ResponseMemory.bodyBytesMax(HeapBudget.CLIENTS)));
+  private CompletionStage<WebResponse> send(WebRequest request) {
+    return client.get().send(request.upTo(ResponseMemory.bodyBytesMax(HeapBudget.CLIENTS)));
   }
 }

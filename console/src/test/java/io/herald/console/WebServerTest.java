@@ -3,10 +3,10 @@ package io.herald.console;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import com.sun.net.httpserver.HttpServer;
+import io.herald.common.http.WebClient;
 import io.herald.testkit.Await;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -27,8 +27,10 @@ class WebServerTest {
     hanging.start();
     try {
       String url = "http://127.0.0.1:" + hanging.getAddress().getPort();
-      WebServer server = new WebServer(HttpClient::newHttpClient, url, Duration.ofSeconds(2));
-      // If the headers are late, the JDK's own timeout fails the request with another exception.
+      var client =
+          new WebClient(WebClient.Servers.NODES, null, null, Duration.ofSeconds(2), Runnable::run);
+      WebServer server = new WebServer(() -> client, url, Duration.ofSeconds(2));
+      // If the headers are late, the request fails with another exception.
       Await.until(
           "the body times out",
           () ->

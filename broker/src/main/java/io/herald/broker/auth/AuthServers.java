@@ -8,21 +8,17 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TrustedClient;
 import io.herald.cluster.runtime.DaemonThread;
-import io.herald.common.http.BoundedBody;
-import io.herald.common.http.HttpDialer;
 import io.herald.common.http.HttpUrl;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.text.Printable;
 import io.herald.config.AuthSettings;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URLEncoder;
-import java.net.http.HttpClient;
 import java.net.http.HttpConnectTimeoutException;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.ResponseInfo;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -86,10 +82,9 @@ public final class AuthServers implements AutoCloseable {
     this.http =
         new TrustedClient(
             tls,
-            HttpClient.newBuilder()
-                .followRedirects(HttpClient.Redirect.NEVER)
-                .proxy(HttpClient.Builder.NO_PROXY)
-                .connectTimeout(settings.httpClientConnectTimeout()));
+            WebClient.Servers.DIRECT,
+            settings.httpClientConnectTimeout(),
+            new DaemonThread("herald-auth-dns").pool(QUERIES_MAX));
     var unused = http.get(); // so that the first query does not wait for it
   }
 
@@ -163,10 +158,10 @@ public final class AuthServers implements AutoCloseable {
     Duration limit = settings.httpClientRequestTimeout();
     long end = System.nanoTime() + limit.toNanos();
     for (boolean mayRepeat = true; ; mayRepeat = false) {
-      CompletableFuture<HttpResponse<byte[]>> exchange = send(server, query);
+      CompletableFuture<WebResponse> exchange = send(server, query);
       var unused = answer.whenComplete((grant, failure) -> exchange.cancel(true));
       try {
-        return parse(exchange.get(end - System.nanoTime(), TimeUnit.NANOSECONDS).body());
+        return parse(exchange.get(end - System.nanoTime(), TimeUnit.NANOSECONDS).body);
       } catch (TimeoutException late) {
         exchange.cancel(true);
         throw new AuthFailure("no response within " + limit.toMillis() + " ms");
@@ -181,11 +176,10 @@ public final class AuthServers implements AutoCloseable {
     }
   }
 
-  private CompletableFuture<HttpResponse<byte[]>> send(AuthServer server, AuthQuery query)
+  private CompletableFuture<WebResponse> send(AuthServer server, AuthQuery query)
       throws AuthFailure {
     try {
-      HttpRequest request = server.request(settings.authHttpRequestMethod(), query);
-      return HttpDialer.send(http.get(), request, AuthServers::body);
+      return http.get().send(server.request(settings, query).limit(AuthServers::check));
     } catch (IllegalArgumentException rejected) {
       throw new AuthFailure("the HTTP client rejected the URL"); // the cause may contain the URL
     }
@@ -234,17 +228,13 @@ public final class AuthServers implements AutoCloseable {
   }
 
   /** Aborts the request if the body is too large or the status is not 200. */
-  private static BoundedBody body(ResponseInfo response) {
-    return new BoundedBody(
-        bytes -> {
-          if (response.statusCode() != 200) {
-            int status = response.statusCode();
-            throw new AuthFailure("returned status " + status, status == 401 || status == 403);
-          }
-          if (bytes > RESPONSE_BYTES_MAX) {
-            throw new AuthFailure("returned more than " + RESPONSE_BYTES_MAX + " bytes");
-          }
-        });
+  private static void check(int status, long bodyBytes) throws AuthFailure {
+    if (status != 200) {
+      throw new AuthFailure("returned status " + status, status == 401 || status == 403);
+    }
+    if (bodyBytes > RESPONSE_BYTES_MAX) {
+      throw new AuthFailure("returned more than " + RESPONSE_BYTES_MAX + " bytes");
+    }
   }
 
   /**
@@ -320,14 +310,13 @@ public final class AuthServers implements AutoCloseable {
       }
     }
 
-    HttpRequest request(AuthSettings.RequestMethod method, AuthQuery query) {
-      HttpRequest.Builder request =
-          method == AuthSettings.RequestMethod.POST
-              ? HttpUrl.request(endpoint)
-                  .header("Content-Type", "application/json")
-                  .POST(BodyPublishers.ofByteArray(json(query)))
-              : HttpUrl.request(withQuery(query)).GET();
-      return request.header("Accept", "application/vnd.nsq; version=1.0").build();
+    WebRequest request(AuthSettings settings, AuthQuery query) {
+      Duration timeout = settings.httpClientRequestTimeout().multipliedBy(2); // ask() ends it first
+      WebRequest request =
+          settings.authHttpRequestMethod() == AuthSettings.RequestMethod.POST
+              ? new WebRequest(endpoint, timeout).post("application/json", json(query))
+              : new WebRequest(withQuery(query), timeout);
+      return request.header("Accept", "application/vnd.nsq; version=1.0");
     }
 
     private String withQuery(AuthQuery query) {

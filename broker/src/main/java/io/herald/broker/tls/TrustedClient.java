@@ -1,26 +1,40 @@
 package io.herald.broker.tls;
 
-import java.net.http.HttpClient;
+import io.herald.common.http.WebClient;
+import java.time.Duration;
+import java.util.concurrent.Executor;
+import java.util.function.Function;
 import java.util.function.Supplier;
 
 /** An HTTP client that is created on first use, and re-created when certificates are renewed. */
-public final class TrustedClient implements Supplier<HttpClient> {
+public final class TrustedClient implements Supplier<WebClient> {
   private final Supplier<ClientTls> tls;
-  private final HttpClient.Builder builder;
+  private final Function<ClientTls, WebClient> factory;
   private ClientTls trusted;
-  private HttpClient client;
+  private WebClient client;
 
-  public TrustedClient(Supplier<ClientTls> tls, HttpClient.Builder builder) {
+  public TrustedClient(
+      Supplier<ClientTls> tls,
+      WebClient.Servers servers,
+      Duration connectTimeout,
+      Executor executor) {
     this.tls = tls;
-    this.builder = builder.version(HttpClient.Version.HTTP_1_1);
+    this.factory =
+        each ->
+            new WebClient(
+                servers,
+                each.context(),
+                each.parameters().getProtocols(),
+                connectTimeout,
+                executor);
   }
 
   @Override
-  public synchronized HttpClient get() {
+  public synchronized WebClient get() {
     ClientTls newest = tls.get();
     if (!newest.equals(trusted)) {
       trusted = newest;
-      client = builder.sslContext(trusted.context()).sslParameters(trusted.parameters()).build();
+      client = factory.apply(newest);
     }
     return client;
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.transport.TlsLayer;
+import io.herald.common.http.WebClient;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
@@ -17,7 +18,6 @@ import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelOutboundHandlerAdapter;
 import io.netty.channel.embedded.EmbeddedChannel;
 import io.netty.handler.ssl.SslHandler;
-import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.cert.X509Certificate;
@@ -208,13 +208,15 @@ class ServerTlsTest {
     Path file = directory.resolve("ca.pem");
     Supplier<ClientTls> tls =
         ClientTls.watched(Settings.ofFlags("--tls-root-ca-file=" + file).tls(), watch);
-    TrustedClient http = new TrustedClient(tls, HttpClient.newBuilder());
-    assertThat(http.get()).isSameAs(http.get());
+    TrustedClient http =
+        new TrustedClient(tls, WebClient.Servers.DIRECT, Duration.ofSeconds(1), Runnable::run);
+    WebClient before = http.get();
+    assertThat(http.get()).isSameAs(before);
 
     OTHER_CA.writeCa(file);
     watch.check();
 
-    assertThat(http.get().sslContext()).isSameAs(tls.get().context());
+    assertThat(http.get()).isNotSameAs(before);
     assertThat(watch.expiries())
         .extracting(CertificateExpiry::subject)
         .containsExactly("CN=another CA");

@@ -1,33 +1,18 @@
 package io.herald.common.http;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
-import java.net.Inet6Address;
-import java.net.InetAddress;
 import java.net.URI;
 import java.net.URISyntaxException;
-import java.net.http.HttpRequest;
-import java.util.Base64;
-import java.util.HexFormat;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The URL of a web server. It supports hostnames that the JDK HTTP client rejects. For example,
- * Docker names containers {@code my_nsqd_1} and {@code nsqd.1}, and {@link URI} treats such a URL
- * as having no host.
+ * The URL of a web server. It supports hostnames that {@link URI} treats as no host. For example,
+ * Docker names containers {@code my_nsqd_1} and {@code nsqd.1}.
  */
 public final class HttpUrl {
   private static final Pattern AUTHORITY =
-      Pattern.compile("(?<user>[^@]*@)?(?<host>[\\w.-]+)(?<port>:\\d*)?");
-
-  /**
-   * Stands in for a name that the JDK rejects, and contains it in hexadecimal. It never resolves
-   * (RFC 2606); {@link HttpDialer} replaces it with an address.
-   */
-  private static final Pattern PLACEHOLDER =
-      Pattern.compile("((?:\\p{XDigit}{2})+)\\.herald\\.invalid");
+      Pattern.compile("(?:[^@]*@)?(?<host>[\\w.-]+|\\[.*])(?::(?:0*(?<port>\\d{1,5}))?)?");
 
   private static final Pattern SHOWN =
       Pattern.compile(
@@ -38,12 +23,12 @@ public final class HttpUrl {
 
   private static final int PORT_MAX = 65_535;
 
-  private final URI uri; // with a placeholder host if the JDK rejects the real one
-  private final String host;
+  private final URI uri;
+  private final String server;
 
-  private HttpUrl(URI uri, String host) {
+  private HttpUrl(URI uri, String server) {
     this.uri = uri;
-    this.host = host;
+    this.server = server;
   }
 
   /**
@@ -53,42 +38,26 @@ public final class HttpUrl {
    *     subject, which the caller prepends. It omits the URL, which may contain a password
    */
   public static HttpUrl of(String url) {
-    HttpUrl read;
+    URI uri;
     try {
-      URI uri = new URI(url);
-      if (!String.valueOf(uri.getScheme()).matches("https?")) {
-        throw new IllegalArgumentException(NO_URL);
-      }
-      read = uri.getHost() == null ? withOddHost(uri) : new HttpUrl(uri, uri.getHost());
+      uri = new URI(url);
     } catch (URISyntaxException broken) {
       throw new IllegalArgumentException(NO_URL, broken);
     }
-    if (read.uri.getPort() > PORT_MAX) {
+    Matcher parts = AUTHORITY.matcher(Objects.requireNonNullElse(uri.getRawAuthority(), ""));
+    if (!String.valueOf(uri.getScheme()).matches("https?") || !parts.matches()) {
       throw new IllegalArgumentException(NO_URL);
     }
-    return read;
-  }
-
-  private static HttpUrl withOddHost(URI uri) throws URISyntaxException {
-    Matcher server = AUTHORITY.matcher(Objects.requireNonNullElse(uri.getRawAuthority(), ""));
-    if (!server.matches()) {
-      throw new IllegalArgumentException(NO_URL);
-    }
-    if (uri.getScheme().equals("https")) {
+    if (uri.getHost() == null && uri.getScheme().equals("https")) {
       throw new IllegalArgumentException(
           "has a host name that Java cannot use with https because it contains _ or"
               + " its last part starts with a digit; use a different host name");
     }
-    String host = server.group("host");
-    String placeholder = HexFormat.of().formatHex(host.getBytes(UTF_8)) + ".herald.invalid";
-    String authority = server.replaceFirst("${user}" + placeholder + "${port}");
-    URI plain = new URI(uri.toString().replace("//" + uri.getRawAuthority(), "//" + authority));
-    return new HttpUrl(plain, host);
-  }
-
-  /** Starts building a request to a URL, like {@link #request()}. */
-  public static HttpRequest.Builder request(String url) {
-    return of(url).request();
+    String port = parts.group("port");
+    if (port != null && Integer.parseInt(port) > PORT_MAX) {
+      throw new IllegalArgumentException(NO_URL);
+    }
+    return new HttpUrl(uri, parts.group("host") + (port == null ? "" : ":" + port));
   }
 
   /**
@@ -109,47 +78,22 @@ public final class HttpUrl {
 
   /** Host and port, without user and password. */
   public String server() {
-    return host + (uri.getPort() < 0 ? "" : ":" + uri.getPort());
+    return server;
   }
 
-  /** Starts building a request with the URL's credentials, for {@link HttpDialer} to send. */
-  public HttpRequest.Builder request() {
-    HttpRequest.Builder request = HttpRequest.newBuilder(uri);
-    if (uri.getUserInfo() != null) {
-      byte[] credentials = uri.getUserInfo().getBytes(UTF_8);
-      request.header("Authorization", "Basic " + Base64.getEncoder().encodeToString(credentials));
-    }
-    return request;
+  String host() {
+    return server.replaceFirst(":\\d+$", "");
   }
 
-  static boolean hasPlaceholder(URI uri) {
-    return PLACEHOLDER.matcher(uri.getHost()).matches();
+  /** The decoded user and password; empty if there are none. */
+  String credentials() {
+    return uri.getAuthority().substring(0, Math.max(0, uri.getAuthority().lastIndexOf('@')));
   }
 
-  /** The real host of a request's URL. */
-  static String host(URI uri) {
-    Matcher placeholder = PLACEHOLDER.matcher(uri.getHost());
-    return placeholder.matches()
-        ? new String(HexFormat.of().parseHex(placeholder.group(1)), UTF_8)
-        : uri.getHost();
-  }
-
-  /** A copy of a request with an address in place of its host name. */
-  static HttpRequest sentTo(InetAddress address, HttpRequest request) {
-    URI uri = request.uri();
-    String text = address.getHostAddress();
-    String port = uri.getPort() < 0 ? "" : ":" + uri.getPort();
-    String server = (address instanceof Inet6Address ? "[" + text + "]" : text) + port;
-    String url = uri.toString().replaceFirst("//[^/?#]*", Matcher.quoteReplacement("//" + server));
-    HttpRequest.Builder copy =
-        HttpRequest.newBuilder(request, (name, value) -> true).uri(URI.create(url));
-    if (request.headers().firstValue("Host").isEmpty()) {
-      try {
-        copy.setHeader("Host", host(uri) + port); // the server may use virtual hosts
-      } catch (IllegalArgumentException restricted) {
-        // the JDK allows this only if enabled at startup, which Herald does
-      }
-    }
-    return copy.build();
+  URI withoutCredentials() {
+    String path = uri.getRawPath().isEmpty() ? "/" : uri.getRawPath();
+    String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
+    URI plain = URI.create(uri.getScheme() + "://" + server + path + query);
+    return URI.create(plain.toASCIIString());
   }
 }

@@ -34,7 +34,7 @@ public final class UrlDialer {
   public static <T> T exchange(URL url, SSLSocketFactory tls, Exchange<T> exchange)
       throws IOException {
     URI server = URI.create(url.getProtocol() + "://" + url.getAuthority());
-    if (hasProxy(ProxySelector.getDefault(), server)) {
+    if (hasProxy(server)) {
       return exchange.run(open(url, tls));
     }
     int port = url.getPort() < 0 ? url.getDefaultPort() : url.getPort();
@@ -47,7 +47,8 @@ public final class UrlDialer {
   }
 
   /** Whether a proxy, and not this process, resolves the server's name. */
-  static boolean hasProxy(ProxySelector proxies, URI server) {
+  private static boolean hasProxy(URI server) {
+    ProxySelector proxies = ProxySelector.getDefault();
     return proxies != null
         && proxies.select(server).stream().anyMatch(proxy -> proxy.type() != Proxy.Type.DIRECT);
   }

@@ -1,2 +1,2 @@
-/** Code that all of Herald's HTTP clients share. */
+/** Herald's HTTP clients: {@code WebClient} does not block, and {@code UrlDialer} does. */
 package io.herald.common.http;

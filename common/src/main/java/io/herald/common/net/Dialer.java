@@ -8,7 +8,6 @@ import java.net.InetSocketAddress;
 import java.net.NoRouteToHostException;
 import java.net.Socket;
 import java.net.UnknownHostException;
-import java.net.http.HttpConnectTimeoutException;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
@@ -95,9 +94,10 @@ public final class Dialer {
         reached(address);
         return result;
       } catch (IOException failure) {
-        if (!noteIfUnreachable(address, failure)) {
+        if (!isUnreachable(failure)) {
           throw failure;
         }
+        failed(address);
         first = first == null ? failure : first;
       }
     }
@@ -118,19 +118,19 @@ public final class Dialer {
     }
   }
 
-  /** Records a failure to connect. Returns false if the failure is of another kind. */
-  public static boolean noteIfUnreachable(InetSocketAddress address, Throwable failure) {
-    boolean isUnreachable =
-        failure instanceof ConnectException
-            || failure instanceof NoRouteToHostException
-            || failure instanceof BindException
-            || failure instanceof HttpConnectTimeoutException
-            || NOT_CONNECTED.matcher(String.valueOf(failure.getMessage())).lookingAt();
+  /** Records a failure to connect. */
+  public static void failed(InetSocketAddress address) {
     synchronized (FAILED) {
-      if (isUnreachable && FAILED.add(address) && FAILED.size() > REMEMBERED_MAX) {
+      if (FAILED.add(address) && FAILED.size() > REMEMBERED_MAX) {
         FAILED.remove(FAILED.iterator().next());
       }
     }
-    return isUnreachable;
+  }
+
+  private static boolean isUnreachable(IOException failure) {
+    return failure instanceof ConnectException
+        || failure instanceof NoRouteToHostException
+        || failure instanceof BindException
+        || NOT_CONNECTED.matcher(String.valueOf(failure.getMessage())).lookingAt();
   }
 }

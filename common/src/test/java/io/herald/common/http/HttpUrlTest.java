@@ -8,8 +8,7 @@ import com.sun.net.httpserver.HttpServer;
 import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.http.HttpClient;
-import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -76,10 +75,9 @@ class HttpUrlTest {
   }
 
   private static String get(String url) {
-    HttpClient client = HttpClient.newHttpClient();
-    return HttpDialer.send(client, HttpUrl.request(url).build(), BodyHandlers.ofString())
-        .join()
-        .body();
+    Duration limit = Duration.ofMinutes(1);
+    var client = new WebClient(WebClient.Servers.CONFIGURED, null, null, limit, Runnable::run);
+    return new String(client.send(new WebRequest(url, limit)).join().body, UTF_8);
   }
 
   @ParameterizedTest

@@ -4,9 +4,9 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import io.herald.common.http.BoundedBody;
-import io.herald.common.http.HttpUrl;
-import io.herald.common.http.ResponseDeadline;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import io.herald.common.text.GoDuration;
 import io.herald.common.text.Printable;
 import io.herald.common.text.UntrustedJson;
@@ -16,9 +16,6 @@ import io.herald.protocol.name.ServerAddress;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
 import java.net.http.HttpTimeoutException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -58,7 +55,7 @@ final class ListingQuery {
 
   private final TopicName topic;
   private final Endpoint self;
-  private final Supplier<HttpClient> http;
+  private final Supplier<WebClient> http;
   private final Executor blocking;
   private final Duration timeout;
 
@@ -69,7 +66,7 @@ final class ListingQuery {
   ListingQuery(
       TopicName topic,
       Endpoint self,
-      Supplier<HttpClient> http,
+      Supplier<WebClient> http,
       Executor blocking,
       Duration timeout) {
     this.topic = topic;
@@ -90,7 +87,7 @@ final class ListingQuery {
         get(lookupd, "/lookup?", DETAILS_BYTES_MAX)
             .thenCompose(
                 response ->
-                    response.statusCode() == 404 || isDenied(server, response)
+                    response.status == 404 || isDenied(server, response)
                         ? completedFuture(Listing.NONE)
                         : ofProducers(json(response)))
             .exceptionally(failure -> Listing.pausesUnknown(problem(server, failure)));
@@ -135,16 +132,16 @@ final class ListingQuery {
   }
 
   /** Whether a server requires TLS or a token, which a retry would not change. Logs that. */
-  private boolean isDenied(String server, HttpResponse<?> response) {
-    boolean isDenied = response.statusCode() / 100 == 4;
+  private boolean isDenied(String server, WebResponse response) {
+    boolean isDenied = response.status / 100 == 4;
     if (isDenied) {
       LOG.warn(
           "topic {}: {} rejects {} with status {}. If the topic or a channel is paused on an nsqd,"
               + " pause it here too",
           topic,
           server,
-          response.uri().getPath(),
-          response.statusCode());
+          response.uri.getPath(),
+          response.status);
     }
     return isDenied;
   }
@@ -169,29 +166,24 @@ final class ListingQuery {
   }
 
   /** Sends a request; the topic is appended to {@code target} as its last parameter. */
-  private CompletableFuture<HttpResponse<byte[]>> get(
-      Endpoint server, String target, int bytesMax) {
+  private CompletableFuture<WebResponse> get(Endpoint server, String target, int bytesMax) {
     String url = server.url("http") + target + "topic=" + topic.value().replace("#", "%23");
     return completedFuture(url)
         .thenComposeAsync(known -> send(known, bytesMax), blocking) // may create the HTTP client
         .orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 
-  private CompletableFuture<HttpResponse<byte[]>> send(String url, int bytesMax) {
-    HttpRequest request =
-        HttpUrl.request(url)
-            .header("Accept", "application/vnd.nsq; version=1.0")
-            .timeout(timeout)
-            .build();
-    return ResponseDeadline.to(http.get(), request, BoundedBody.upTo(bytesMax));
+  private CompletableFuture<WebResponse> send(String url, int bytesMax) {
+    WebRequest request = new WebRequest(url, timeout).upTo(bytesMax);
+    return http.get().send(request.header("Accept", "application/vnd.nsq; version=1.0"));
   }
 
-  private static JsonNode json(HttpResponse<byte[]> response) {
-    if (response.statusCode() != 200) {
-      throw new IllegalStateException("status " + response.statusCode());
+  private static JsonNode json(WebResponse response) {
+    if (response.status != 200) {
+      throw new IllegalStateException("status " + response.status);
     }
     try {
-      return JSON.readTree(response.body());
+      return JSON.readTree(response.body);
     } catch (IOException notJson) {
       throw new IllegalStateException("the response is not JSON", notJson);
     }

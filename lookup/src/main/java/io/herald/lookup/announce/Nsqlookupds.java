@@ -5,13 +5,13 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.Props;
 import io.herald.cluster.node.NodeActors;
+import io.herald.common.http.WebClient;
 import io.herald.common.retry.Backoff;
 import io.herald.config.Endpoint;
 import io.herald.lookup.registry.LedTopics;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;
 import io.herald.protocol.name.TopicName;
-import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -42,7 +42,7 @@ public final class Nsqlookupds {
 
   private final ActorSystem<?> system;
   private final Timing timing;
-  private HttpClient http; // created for the first query
+  private WebClient http; // created for the first query
   private final Map<Endpoint, Peer> peers = new LinkedHashMap<>();
   private final Map<String, Set<Registration>> registrations = new LinkedHashMap<>(); // by topic
   private List<Endpoint> addresses;
@@ -100,9 +100,9 @@ public final class Nsqlookupds {
     this.timing = timing;
   }
 
-  private synchronized HttpClient http() {
+  private synchronized WebClient http() {
     if (http == null) {
-      http = HttpClient.newBuilder().connectTimeout(timing.queryMax()).executor(blocking()).build();
+      http = new WebClient(WebClient.Servers.NODES, null, null, timing.queryMax(), blocking());
     }
     return http;
   }

@@ -11,7 +11,9 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.client.Reloaded;
 import io.herald.client.Secret;
 import io.herald.common.http.HttpUrl;
-import io.herald.common.http.ResponseDeadline;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
@@ -19,11 +21,6 @@ import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -159,7 +156,7 @@ public final class ElasticsearchOutput implements Output {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration timeout;
 
-  private Reloaded<HttpClient> client;
+  private Reloaded<WebClient> client;
   private HttpTargets targets;
   private Secret credentials = Secret.NONE;
 
@@ -198,7 +195,7 @@ public final class ElasticsearchOutput implements Output {
   public void open() throws IOException {
     check();
     targets = new HttpTargets(urls.stream().map(url -> url.replaceAll("/+$", "")).toList(), false);
-    client = HttpTargets.client(timeout, authority, HttpClient.Redirect.NEVER);
+    client = HttpTargets.client(timeout, authority);
   }
 
   @Override
@@ -298,22 +295,21 @@ public final class ElasticsearchOutput implements Output {
   }
 
   /** Tries each node in turn until a healthy one responds. */
-  private CompletionStage<HttpResponse<byte[]>> post(byte[] body, int tries) {
+  private CompletionStage<WebResponse> post(byte[] body, int tries) {
     long start = System.nanoTime();
     HttpTargets.Target target = targets.next(start);
-    HttpRequest.Builder request =
-        HttpUrl.request(target.address() + BULK)
-            .timeout(timeout)
-            .header("Content-Type", "application/x-ndjson")
-            .POST(BodyPublishers.ofByteArray(body));
+    WebRequest request =
+        new WebRequest(target.address() + BULK, timeout).post("application/x-ndjson", body);
     if (!credentials.isEmpty()) {
-      request.setHeader("Authorization", authorization());
+      request.header("Authorization", authorization());
     }
-    return ResponseDeadline.to(client.current(), request.build(), BodyHandlers.ofByteArray())
+    return client
+        .current()
+        .send(request)
         .handle(
             (answer, failure) -> {
               long now = System.nanoTime();
-              if (failure == null && answer.statusCode() / 100 != 5) {
+              if (failure == null && answer.status / 100 != 5) {
                 targets.succeeded(target, now - start);
                 return CompletableFuture.completedStage(answer);
               }
@@ -323,19 +319,18 @@ public final class ElasticsearchOutput implements Output {
               }
               return failure == null
                   ? CompletableFuture.completedStage(answer)
-                  : CompletableFuture.<HttpResponse<byte[]>>failedStage(
+                  : CompletableFuture.<WebResponse>failedStage(
                       HttpTargets.away(target.address(), failure));
             })
         .thenCompose(next -> next);
   }
 
-  private CompletionStage<List<Failure>> understand(
-      List<Action> actions, HttpResponse<byte[]> answer) {
-    int status = answer.statusCode();
+  private CompletionStage<List<Failure>> understand(List<Action> actions, WebResponse answer) {
+    int status = answer.status;
     if (status == OK) {
-      return failures(actions, answer.body());
+      return failures(actions, answer.body);
     }
-    String reason = status + " " + excerpt(answer.body());
+    String reason = status + " " + excerpt(answer.body);
     return CompletableFuture.failedStage(
         switch (HttpFaults.of(answer)) {
           case MESSAGE -> new RejectedException(reason);

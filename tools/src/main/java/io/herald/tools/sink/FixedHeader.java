@@ -1,15 +1,10 @@
 package io.herald.tools.sink;
 
 import io.herald.client.Secret;
-import java.net.http.HttpRequest;
+import io.herald.common.http.WebRequest;
 
 /** The value of a {@code --header} option: NAME:VALUE, or a file with that, which may change. */
 record FixedHeader(Secret line) {
-  static {
-    // Some load balancers need a custom Host header, which the JDK rejects by default.
-    System.setProperty("jdk.httpclient.allowRestrictedHeaders", "host");
-  }
-
   /** Throws an IllegalArgumentException, which does not quote the header, if it is invalid. */
   static FixedHeader parse(String option) {
     return new FixedHeader(
@@ -21,20 +16,14 @@ record FixedHeader(Secret line) {
   }
 
   private static boolean isAllowed(String text) {
-    try {
-      set(HttpRequest.newBuilder(), text);
-      return true;
-    } catch (IllegalArgumentException invalid) {
-      return false;
-    }
-  }
-
-  void addTo(HttpRequest.Builder request) {
-    set(request, line.value());
-  }
-
-  private static void set(HttpRequest.Builder request, String text) {
     int colon = text.indexOf(':');
-    request.setHeader(text.substring(0, colon).strip(), text.substring(colon + 1).strip());
+    return WebRequest.isAllowed(
+        text.substring(0, colon).strip(), text.substring(colon + 1).strip());
+  }
+
+  void addTo(WebRequest request) {
+    String text = line.value();
+    int colon = text.indexOf(':');
+    request.header(text.substring(0, colon).strip(), text.substring(colon + 1).strip());
   }
 }

@@ -2,8 +2,8 @@ package io.herald.tools.sink;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import io.herald.common.http.WebResponse;
 import io.herald.tools.pipe.Fault;
-import java.net.http.HttpResponse;
 import java.util.regex.Pattern;
 
 /** Tells what an HTTP error is about, for all outputs that use HTTP. */
@@ -16,9 +16,9 @@ final class HttpFaults {
   private HttpFaults() {}
 
   /** Classifies a response that is not a success. */
-  static Fault of(HttpResponse<byte[]> response) {
-    boolean isMessageInUrl = response.request().method().equals("GET");
-    return switch (response.statusCode()) {
+  static Fault of(WebResponse response) {
+    boolean isMessageInUrl = response.method.equals("GET");
+    return switch (response.status) {
       case 400 -> isDenial(response) ? Fault.DESTINATION : Fault.SUSPECT;
       case 413, 422 -> Fault.MESSAGE;
       case 414 -> isMessageInUrl ? Fault.MESSAGE : Fault.DESTINATION;
@@ -28,17 +28,17 @@ final class HttpFaults {
     };
   }
 
-  private static boolean isDenial(HttpResponse<byte[]> response) {
-    return response.headers().firstValue("WWW-Authenticate").isPresent();
+  private static boolean isDenial(WebResponse response) {
+    return response.header("WWW-Authenticate").isPresent();
   }
 
   /** Whether the response is a page for a browser, such as a login form. */
-  static boolean isWebPage(HttpResponse<byte[]> response) {
+  static boolean isWebPage(WebResponse response) {
     return WEB_PAGE.matcher(excerpt(response)).find();
   }
 
-  private static String excerpt(HttpResponse<byte[]> response) {
-    byte[] body = response.body() == null ? new byte[0] : response.body(); // null if redirected
+  private static String excerpt(WebResponse response) {
+    byte[] body = response.body;
     return new String(body, 0, Math.min(EXCERPT_BYTES, body.length), ISO_8859_1);
   }
 }

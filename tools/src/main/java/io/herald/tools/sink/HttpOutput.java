@@ -7,21 +7,16 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.Reloaded;
 import io.herald.common.http.HttpUrl;
-import io.herald.common.http.ResponseDeadline;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodySubscriber;
-import java.net.http.HttpResponse.BodySubscribers;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +26,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -48,6 +44,9 @@ public final class HttpOutput implements Output {
   private static final String BINARY = "application/octet-stream";
   private static final String BODY = "%s";
   private static final int OK = 200;
+
+  private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
+  private static final int REDIRECTS_MAX = 4;
 
   /** Servers reject longer URLs, and some close the connection instead of returning 414. */
   private static final int GET_BYTES_MAX = 1 << 20;
@@ -165,7 +164,7 @@ public final class HttpOutput implements Output {
   private HttpTargets targets;
   private Map<String, RequestTimes> times;
   private RequestTimes allTimes;
-  private Reloaded<HttpClient> client;
+  private Reloaded<WebClient> client;
 
   public HttpOutput(String userAgent) {
     this.userAgent = userAgent;
@@ -210,7 +209,7 @@ public final class HttpOutput implements Output {
                 Collectors.toMap(
                     Function.identity(), url -> new RequestTimes(HttpUrl.shown(url), each)));
     allTimes = new RequestTimes("aggregate", statusEvery);
-    client = HttpTargets.client(connectTimeout, authority, HttpClient.Redirect.NORMAL);
+    client = HttpTargets.client(connectTimeout, authority);
   }
 
   @Override
@@ -272,27 +271,32 @@ public final class HttpOutput implements Output {
   }
 
   private CompletionStage<Optional<Failure>> request(String address, Item item) {
-    byte[] body = item.body();
-    HttpRequest.Builder request =
-        gets.isEmpty()
-            ? HttpUrl.request(address)
-                .header("Content-Type", contentType)
-                .POST(BodyPublishers.ofByteArray(body))
-            : HttpUrl.request(address.replace(BODY, escaped(body)).replace("%%", "%"));
-    request.timeout(requestTimeout).header("User-Agent", userAgent);
+    String url =
+        gets.isEmpty() ? address : address.replace(BODY, escaped(item.body())).replace("%%", "%");
+    WebRequest request = new WebRequest(url, requestTimeout).keeping(HttpFaults.EXCERPT_BYTES);
+    if (gets.isEmpty()) {
+      request.post(contentType, item.body());
+    }
+    request.header("User-Agent", userAgent);
     item.headers()
         .forEach(
             (name, text) -> {
               if (HEADER_NAME.matcher(name).matches() && HEADER_TEXT.matcher(text).matches()) {
-                request.setHeader(HEADER_PREFIX + name, text);
+                request.header(HEADER_PREFIX + name, text);
               }
             });
     if (!item.key().isEmpty()) {
-      request.setHeader(KEY_HEADER, escaped(item.key().getBytes(UTF_8)).replace("+", "%20"));
+      request.header(KEY_HEADER, escaped(item.key().getBytes(UTF_8)).replace("+", "%20"));
     }
     fixedHeaders.forEach(each -> each.addTo(request));
     long start = System.nanoTime();
-    return ResponseDeadline.to(client.current(), request.build(), any -> excerpt())
+    return client
+        .current()
+        .send(request)
+        .thenCompose(
+            first ->
+                follow(request, first, REDIRECTS_MAX)
+                    .thenApply(last -> hasReceivedMessage(first, last) ? last : first))
         .thenApply(
             answer -> {
               times.get(address).add(start);
@@ -302,24 +306,26 @@ public final class HttpOutput implements Output {
             failure -> CompletableFuture.failedStage(HttpTargets.away(address, failure)));
   }
 
-  /** Keeps the start of a response's body, and discards the rest. */
-  private static BodySubscriber<byte[]> excerpt() {
-    ByteArrayOutputStream start = new ByteArrayOutputStream();
-    return BodySubscribers.mapping(
-        BodySubscribers.ofByteArrayConsumer(
-            part ->
-                part.filter(any -> start.size() < HttpFaults.EXCERPT_BYTES)
-                    .ifPresent(start::writeBytes)),
-        end -> start.toByteArray());
+  /** Follows redirects, unless they drop the body of a POST or lead from HTTPS to HTTP. */
+  private CompletionStage<WebResponse> follow(WebRequest request, WebResponse response, int left) {
+    Optional<String> location = response.header("Location");
+    if (left > 0
+        && location.isPresent()
+        && REDIRECTS.contains(response.status)
+        && (posts.isEmpty() || response.status >= 307)) {
+      URI to = response.uri.resolve(location.get());
+      if ("https".equals(to.getScheme()) || response.uri.getScheme().equals(to.getScheme())) {
+        return client
+            .current()
+            .send(request.redirected(to))
+            .thenCompose(next -> follow(request, next, left - 1));
+      }
+    }
+    return CompletableFuture.completedStage(response);
   }
 
-  private Optional<Failure> failure(Item item, HttpResponse<byte[]> last) {
-    HttpResponse<byte[]> first = last;
-    while (first.previousResponse().isPresent()) {
-      first = first.previousResponse().get();
-    }
-    HttpResponse<byte[]> response = hasReceivedMessage(last, first.request()) ? last : first;
-    int status = response.statusCode();
+  private Optional<Failure> failure(Item item, WebResponse response) {
+    int status = response.status;
     if (gets.isEmpty() ? status / 100 == 2 : status == OK) {
       return Optional.empty();
     }
@@ -331,18 +337,14 @@ public final class HttpOutput implements Output {
     return Optional.of(new Failure(item, "got status code " + status + remedy, fault));
   }
 
-  /**
-   * Whether a response, after any redirects, is about the message. The JDK follows most redirects
-   * of a POST with a GET that has no body, and a redirect may lead to a login page.
-   */
-  private static boolean hasReceivedMessage(HttpResponse<byte[]> response, HttpRequest original) {
-    URI from = original.uri();
-    URI to = response.uri();
+  /** Whether the last response is about the message. A redirect may lead to a login page. */
+  private boolean hasReceivedMessage(WebResponse first, WebResponse last) {
+    URI from = first.uri;
+    URI to = last.uri;
     boolean isSameQuery = Objects.equals(from.getQuery(), to.getQuery());
     boolean isSamePath = from.getPath().replace("/", "").equals(to.getPath().replace("/", ""));
-    return response.request().method().equals(original.method())
-        && (isSameQuery || original.method().equals("POST"))
-        && ((isSameQuery && isSamePath) || !HttpFaults.isWebPage(response));
+    return (isSameQuery || gets.isEmpty())
+        && ((isSameQuery && isSamePath) || !HttpFaults.isWebPage(last));
   }
 
   /** Like Go's QueryEscape: letters, digits and -_.~ are unchanged, and a space becomes a plus. */

@@ -6,22 +6,24 @@ import io.herald.client.ClientSettings;
 import io.herald.client.Reloaded;
 import io.herald.client.TlsFiles;
 import io.herald.common.http.HttpUrl;
+import io.herald.common.http.WebClient;
 import io.herald.common.retry.Backoff;
 import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.net.ConnectException;
-import java.net.http.HttpClient;
-import java.nio.channels.UnresolvedAddressException;
+import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLContext;
 
 /**
  * Chooses among addresses. A failed one is skipped with a backoff of 30 s to 15 minutes. If all
@@ -35,6 +37,15 @@ final class HttpTargets {
   private static final double EXPLORED = 0.1;
 
   private static final double WEIGHT_OF_NEWEST = 0.1;
+
+  /** Resolving a host name blocks. The outputs limit their requests, and thus these threads. */
+  private static final Executor SENDERS =
+      Executors.newCachedThreadPool(
+          task -> {
+            Thread thread = new Thread(task, "herald-http-sender");
+            thread.setDaemon(true);
+            return thread;
+          });
 
   private final List<Target> targets;
   private final boolean prefersFast;
@@ -65,19 +76,11 @@ final class HttpTargets {
    *
    * @param authority a PEM file with the CAs to trust; null selects the JVM trust store
    */
-  static Reloaded<HttpClient> client(
-      Duration connectTimeout, Path authority, HttpClient.Redirect redirects) throws IOException {
-    Reloaded.Loader<HttpClient> loader =
+  static Reloaded<WebClient> client(Duration connectTimeout, Path authority) throws IOException {
+    Reloaded.Loader<WebClient> loader =
         () -> {
-          HttpClient.Builder client =
-              HttpClient.newBuilder()
-                  .version(HttpClient.Version.HTTP_1_1)
-                  .connectTimeout(connectTimeout)
-                  .followRedirects(redirects);
-          if (authority != null) {
-            client.sslContext(TlsFiles.context(trusting(authority)));
-          }
-          return client.build();
+          SSLContext tls = authority == null ? null : TlsFiles.context(trusting(authority));
+          return new WebClient(WebClient.Servers.CONFIGURED, tls, null, connectTimeout, SENDERS);
         };
     List<Path> files = Stream.ofNullable(authority).toList();
     return new Reloaded<>(loader.load(), files, loader);
@@ -102,13 +105,11 @@ final class HttpTargets {
       return new IOException(address + ": timeout while reading the response", reason);
     }
     if (reason instanceof ConnectException) { // has no message
-      boolean isUnknown =
-          Stream.iterate(reason, Objects::nonNull, Throwable::getCause)
-              .anyMatch(UnresolvedAddressException.class::isInstance);
+      boolean isUnknown = reason.getCause() instanceof UnknownHostException;
       String problem = isUnknown ? ": unknown host" : ": connection refused";
       return new IOException(address + problem, reason);
     }
-    if (reason instanceof IllegalArgumentException) { // redirect targets bypass HttpUrl validation
+    if (reason instanceof IllegalArgumentException) { // other URLs were checked at the start
       return new IOException(
           address
               + ": it redirects to a host name that Java does not accept;"

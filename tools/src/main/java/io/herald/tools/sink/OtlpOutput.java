@@ -3,9 +3,10 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.Reloaded;
-import io.herald.common.http.BoundedBody;
 import io.herald.common.http.HttpUrl;
-import io.herald.common.http.ResponseDeadline;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebRequest;
+import io.herald.common.http.WebResponse;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.text.Printable;
 import io.herald.common.tls.CertificateExpiry;
@@ -19,10 +20,6 @@ import io.opentelemetry.proto.collector.logs.v1.ExportLogsPartialSuccess;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -114,7 +111,7 @@ public final class OtlpOutput implements Output {
   private final AtomicLong lost = new AtomicLong();
   private List<FixedHeader> fixedHeaders;
   private String endpoint;
-  private Reloaded<HttpClient> client;
+  private Reloaded<WebClient> client;
 
   @Override
   public void check() {
@@ -133,7 +130,7 @@ public final class OtlpOutput implements Output {
   public void open() throws IOException {
     check();
     endpoint = url.replaceFirst("^(\\w+://[^/?]+)/?(?=\\?|$)", "$1/v1/logs");
-    client = HttpTargets.client(timeout, authority, HttpClient.Redirect.NEVER);
+    client = HttpTargets.client(timeout, authority);
   }
 
   @Override
@@ -155,23 +152,20 @@ public final class OtlpOutput implements Output {
     if (body.length > REQUEST_BYTES_MAX && items.size() > 1) {
       throw new RejectedException("the request is too large");
     }
-    HttpRequest.Builder request =
-        HttpUrl.request(endpoint).timeout(timeout).header("User-Agent", "herald");
+    WebRequest request = new WebRequest(endpoint, timeout).upTo(RESPONSE_BYTES_MAX);
     fixedHeaders.forEach(each -> each.addTo(request));
     if (compression == Compression.GZIP) {
-      request.setHeader("Content-Encoding", "gzip");
+      request.header("Content-Encoding", "gzip");
       body = gzip(body);
     }
-    request
-        .setHeader("Content-Type", OtlpEncoding.PROTOBUF.mediaType())
-        .POST(BodyPublishers.ofByteArray(body));
-    return ResponseDeadline.to(
-            client.current(), request.build(), BoundedBody.upTo(RESPONSE_BYTES_MAX))
+    return client
+        .current()
+        .send(request.post(OtlpEncoding.PROTOBUF.mediaType(), body))
         .exceptionallyCompose(
             failure -> CompletableFuture.failedStage(HttpTargets.away(url, failure)))
         .thenCompose(
             response ->
-                response.statusCode() / 100 == 2
+                response.status / 100 == 2
                     ? accepted(items, response)
                     : CompletableFuture.failedStage(error(response)));
   }
@@ -196,15 +190,15 @@ public final class OtlpOutput implements Output {
    * request is therefore stored or rejected as a whole, whichever is true of most of its records.
    * If it is stored, the rejected ones count in {@link #lostCount}.
    */
-  private CompletionStage<List<Failure>> accepted(List<Item> items, HttpResponse<byte[]> response) {
+  private CompletionStage<List<Failure>> accepted(List<Item> items, WebResponse response) {
     ExportLogsPartialSuccess partial;
     try {
-      partial = OtlpEncoding.readResponse(response.body());
+      partial = OtlpEncoding.readResponse(response.body);
     } catch (IOException unreadable) {
       if (HttpFaults.isWebPage(response)) { // a login page, or the receiver's user interface
         return CompletableFuture.failedStage(
             new IOException(
-                "this is not an OTLP receiver; it responded: " + excerpt(response.body())));
+                "this is not an OTLP receiver; it responded: " + excerpt(response.body)));
       }
       partial = ExportLogsPartialSuccess.getDefaultInstance();
     }
@@ -230,12 +224,11 @@ public final class OtlpOutput implements Output {
   }
 
   /** OTLP would drop records after a 401, 404 or 500, but those errors need not be their fault. */
-  private Exception error(HttpResponse<byte[]> response) {
-    String reason =
-        ("got status code " + response.statusCode() + " " + excerpt(response.body())).strip();
+  private Exception error(WebResponse response) {
+    String reason = ("got status code " + response.status + " " + excerpt(response.body)).strip();
     return switch (HttpFaults.of(response)) {
       case MESSAGE -> {
-        if (response.statusCode() != TOO_LARGE) { // the other records may be stored
+        if (response.status != TOO_LARGE) { // the other records may be stored
           acceptedInARow.set(0);
         }
         yield new RejectedException(reason);
@@ -247,8 +240,7 @@ public final class OtlpOutput implements Output {
       case EITHER -> new ServerErrorException(reason);
       default ->
           new RetryLaterException(
-              reason,
-              retryAfter(response.headers().firstValue("Retry-After").orElse("0"), Instant.now()));
+              reason, retryAfter(response.header("Retry-After").orElse("0"), Instant.now()));
     };
   }
 

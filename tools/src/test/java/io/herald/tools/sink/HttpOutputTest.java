@@ -92,7 +92,7 @@ class HttpOutputTest {
     return NumberedInput.with(new HttpOutput("test"), "--post=" + url);
   }
 
-  /** Java follows the first three with a GET, which has no body. */
+  /** The first three ask for a GET, which has no body. */
   @ParameterizedTest
   @ValueSource(ints = {301, 302, 303, 307, 308})
   void aMessageIsStoredOnlyIfTheServerReceivedIt(int status) throws Exception {
@@ -103,7 +103,7 @@ class HttpOutputTest {
         .containsExactlyInAnyOrder("message 0", "message 1", "message 2", "message 3", "message 4");
   }
 
-  /** Java sends neither automatically, and rejects names such as {@code my_web_1} or this one. */
+  /** {@code URI} finds no host or user with a name such as {@code my_web_1} or this one. */
   @Test
   void theServerGetsTheUserOfItsUrlWhateverItsName() throws Exception {
     String url = "http://ann:secret@127.1:" + server.getAddress().getPort();
@@ -129,7 +129,6 @@ class HttpOutputTest {
     assertThat(headers.getFirst("Herald-Key")).isEqualTo("Jos%C3%A9%205%2B");
   }
 
-  /** The JDK's timeout only covers the response headers. */
   @Test
   @Tag("long")
   void aServerThatStallsMidResponseIsRetried() throws Exception {
@@ -246,12 +245,35 @@ class HttpOutputTest {
         .get(Await.limitMillis(), TimeUnit.MILLISECONDS);
   }
 
+  @ParameterizedTest
+  @CsvSource({"127.0.0.1, Bearer secret", "127.1,"})
+  void aRedirectKeepsTheCredentialsOnlyForTheSameHostName(String host, String expected)
+      throws Exception {
+    int port = server.getAddress().getPort();
+    server.createContext(
+        "/moved",
+        exchange -> {
+          exchange.getResponseHeaders().add("Location", "http://" + host + ":" + port + "/new");
+          respond(exchange, 307, "moved");
+        });
+    HttpOutput output =
+        NumberedInput.with(
+            new HttpOutput("test"),
+            "--post=http://127.0.0.1:" + port + "/moved",
+            "--header=Authorization: Bearer secret");
+    output.open();
+
+    assertThat(write(output)).isEmpty();
+    assertThat(stored).containsExactly("message");
+    assertThat(headers.getFirst("Authorization")).isEqualTo(expected);
+  }
+
   @Test
   void aRedirectThatJavaCannotFollowIsNamed() throws Exception {
     server.createContext(
         "/moved",
         exchange -> {
-          exchange.getResponseHeaders().add("Location", "http://my_web_1/");
+          exchange.getResponseHeaders().add("Location", "https://my_web_1/");
           exchange.sendResponseHeaders(307, -1);
         });
     assertThat(problem(output("/moved"))).endsWith("; use the target URL directly");
