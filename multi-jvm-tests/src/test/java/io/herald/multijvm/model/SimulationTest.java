@@ -100,7 +100,16 @@ class SimulationTest {
   @Tag("long")
   void fixedSeedsAndFormerBugsMatchTheModel() throws Exception {
     ChildProcess simulator =
-        start(false, REGRESSIONS, "1:4+61", "3:6+2", "3:9+4", LATE_REQUESTS, "1:100+16", "3:100");
+        start(
+            false,
+            REGRESSIONS,
+            "1:4+61",
+            "3:4",
+            "3:6+2",
+            "3:9+4",
+            LATE_REQUESTS,
+            "1:100+16",
+            "3:100");
 
     assertReached(output(simulator), SITUATIONS);
   }

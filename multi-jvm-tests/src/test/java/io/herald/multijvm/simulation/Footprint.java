@@ -48,7 +48,7 @@ public final class Footprint {
               // One entry for each shard or node.
               "Locator.queues|ShardHost.(shards|unrouted)|Shards.gateways|Shards.led|TopicLoader.led",
               "Nodes.members|Nodes.serving|Replica.(members|unreachable)",
-              "BalancingRounds.*|PlacementRule.(cooldowns|failures)",
+              "BalancingRounds.*|PlacementRule.*",
               "ArchiveMonitor.others|RemoteWatch.incoming|DiskReserve.lowNanos",
               "Activity.leaders|NodeHealth.contacts|Latencies.roundTrips|LinkProbes.measurements",
               "Controller.(responding|warnings)|Reports.(all|needed|usedBytes)|ReplicaRestarter.restarts",
