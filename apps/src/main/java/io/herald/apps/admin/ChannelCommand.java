@@ -331,16 +331,7 @@ public final class ChannelCommand extends CommandGroup {
           List<String> changes,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
-    Subject subject = channel.subject();
-    ConfigTable.print(
-        out,
-        node,
-        subject.to("config"),
-        changes,
-        spec,
-        change ->
-            confirmation.change(
-                spec, consent.isGiven(), "configure", subject, change, node::change));
+    ConfigTable.print(out, node, channel.subject(), changes, spec, confirmation, consent);
   }
 
   @Command(name = "pause", description = "Stop delivery from a channel.")

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
+import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.http.response.ResponseBodies.Config;
 import java.io.PrintStream;
@@ -26,11 +27,17 @@ final class ConfigTable {
   static void print(
       PrintStream out,
       NodeOptions node,
-      RequestTarget target,
+      Subject subject,
       List<String> changes,
       CommandSpec spec,
-      Confirmation.Sender sender)
+      Confirmation confirmation,
+      Confirmation.Consent consent)
       throws NodeException {
+    RequestTarget target = subject.to("config");
+    Confirmation.Sender sender =
+        change ->
+            confirmation.change(
+                spec, consent.isGiven(), "configure", subject, change, node::change);
     boolean isListing = changes == null || changes.isEmpty();
     NodeResponses responses =
         isListing ? node.ask(target) : sender.send(changing(target, changes, spec));

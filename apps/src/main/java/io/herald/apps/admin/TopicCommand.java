@@ -304,16 +304,7 @@ public final class TopicCommand extends CommandGroup {
           List<String> changes,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
-    Subject subject = topic.subject();
-    ConfigTable.print(
-        out,
-        node,
-        subject.to("config"),
-        changes,
-        spec,
-        change ->
-            confirmation.change(
-                spec, consent.isGiven(), "configure", subject, change, node::change));
+    ConfigTable.print(out, node, topic.subject(), changes, spec, confirmation, consent);
   }
 
   @Command(name = "pause", description = "Stop passing a topic's messages to its channels.")
