@@ -177,9 +177,6 @@ public interface PartitionAccess {
   /** Cancels the waiting request that has the same reply address, if there is one. */
   void cancel(ReplyTarget replyTo);
 
-  /** Continues in the partition's actor when {@code stage} is complete. */
-  <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next);
-
   record ChannelVisit<T>(
       ChannelName channel,
       BiConsumer<ChannelAccess, CompletableFuture<T>> visitor,

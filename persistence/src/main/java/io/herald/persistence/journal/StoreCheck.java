@@ -83,31 +83,22 @@ public final class StoreCheck {
   public static Summary run(Path directory, Consumer<RepairReport> damaged, Contents contents)
       throws IOException {
     try (DataDirectory data = DataDirectory.openToRead(directory)) {
-      return new StoreCheck(data, damaged, contents).check(any -> true);
+      return new StoreCheck(data, damaged, contents).check();
     } catch (LaterFormatException later) {
       throw DataDirectoryException.of(later);
     }
   }
 
-  /** Like {@link #run}, but reads only the logs that {@code contents} wants, and ignores damage. */
-  public static void read(Path directory, Contents contents) throws IOException {
-    try (DataDirectory data = DataDirectory.openToRead(directory)) {
-      var unused = new StoreCheck(data, damage -> {}, contents).check(contents::wants);
-    } catch (LaterFormatException later) {
-      throw DataDirectoryException.of(later);
-    }
-  }
-
-  private Summary check(Predicate<String> isChecked) throws IOException {
+  private Summary check() throws IOException {
     for (Path directory : directories(data.snapshots())) {
-      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory).filter(isChecked);
+      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory);
       if (persistenceId.isPresent()) {
         checkSnapshots(persistenceId.get(), directory);
       }
     }
     CleanMark before = CleanMark.read(data.cleanMark());
     for (Path directory : directories(data.journal())) {
-      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory).filter(isChecked);
+      Optional<String> persistenceId = EscapedName.persistenceIdOf(directory);
       if (persistenceId.isPresent()) {
         logs++;
         long expected = before.take(persistenceId.get());
