@@ -47,27 +47,6 @@ public final class PartitionProtocol {
       ActorRef<AppendReply> replyTo)
       implements Command {
 
-    /** Creates an append that is never forwarded to the overflow partition. */
-    public Append(
-        long token,
-        byte[] frames,
-        int count,
-        int bodyBytes,
-        Deferrals deferrals,
-        PublishMetadata metadata,
-        ActorRef<AppendReply> replyTo) {
-      this(
-          token,
-          frames,
-          count,
-          bodyBytes,
-          deferrals,
-          metadata,
-          AppendTarget.DIRECT,
-          Forwarder.NONE,
-          replyTo);
-    }
-
     /**
      * Whether these messages are dead letters or redriven messages. They may use the reserved disk
      * space, because the originals cannot be deleted until these copies are stored.

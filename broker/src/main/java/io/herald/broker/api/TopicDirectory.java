@@ -198,10 +198,6 @@ public final class TopicDirectory {
     isDraining = true;
   }
 
-  public void add(OpenTopic topic) {
-    add(topic, () -> {});
-  }
-
   /** Adds a topic. Each {@link #find} runs {@code onUse}, which must be cheap and thread-safe. */
   public void add(OpenTopic topic, Runnable onUse) {
     topics.put(topic.name(), new Entry(topic, onUse));

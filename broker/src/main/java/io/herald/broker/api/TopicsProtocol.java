@@ -111,11 +111,7 @@ public final class TopicsProtocol {
   /** Deletes a topic, unless the request is canceled before the topic has responded. */
   public record DeleteTopic(
       TopicName topic, Cancellation cancellation, ActorRef<StatusReply<Done>> replyTo)
-      implements Command {
-    public DeleteTopic(TopicName topic, ActorRef<StatusReply<Done>> replyTo) {
-      this(topic, Cancellation.NONE, replyTo);
-    }
-  }
+      implements Command {}
 
   /** Sends a request to an existing topic and its partitions. */
   public record Ask(

@@ -39,25 +39,18 @@ public record ChannelTrace(
     Optional<String> reason,
     boolean mayBeDeadLettered) {
 
-  public ChannelTrace(
-      ChannelName channel,
-      State state,
-      int attempts,
-      String clientId,
-      String hostname,
-      String remoteAddress,
-      long sinceMillis,
-      long untilMillis,
-      List<TraceEvent> timeline) {
-    this(
+  /** The trace of a message about which only the state and any due time are known. */
+  static ChannelTrace of(
+      ChannelName channel, State state, long dueMillis, List<TraceEvent> timeline) {
+    return new ChannelTrace(
         channel,
         state,
-        attempts,
-        clientId,
-        hostname,
-        remoteAddress,
-        sinceMillis,
-        untilMillis,
+        0,
+        "",
+        "",
+        "",
+        0,
+        dueMillis,
         timeline,
         Optional.empty(),
         Optional.empty(),
@@ -103,13 +96,13 @@ public record ChannelTrace(
   /** Returns this trace, changed to DEFERRED if the message is unread and not due yet. */
   ChannelTrace publishedFor(long dueMillis, long nowMillis) {
     return state == State.UNREAD && dueMillis > nowMillis
-        ? new ChannelTrace(channel, State.DEFERRED, 0, "", "", "", 0, dueMillis, timeline)
+        ? of(channel, State.DEFERRED, dueMillis, timeline)
         : this;
   }
 
   /** The trace of a message that is for another channel. */
   static ChannelTrace notFor(ChannelName channel) {
-    return new ChannelTrace(channel, State.OTHER_CHANNEL, 0, "", "", "", 0, 0, List.of());
+    return of(channel, State.OTHER_CHANNEL, 0, List.of());
   }
 
   public enum State {

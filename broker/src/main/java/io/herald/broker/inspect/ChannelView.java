@@ -42,8 +42,8 @@ public final class ChannelView {
       return trace(offset);
     }
     return dueMillis > NodeClock.millis()
-        ? new ChannelTrace(name, State.DEFERRED, 0, "", "", "", 0, dueMillis, List.of())
-        : new ChannelTrace(name, State.WAITING, 0, "", "", "", 0, 0, List.of());
+        ? ChannelTrace.of(name, State.DEFERRED, dueMillis, List.of())
+        : ChannelTrace.of(name, State.WAITING, 0, List.of());
   }
 
   /** The state of a message. For a deferred message that is not in memory, use the overload. */
@@ -76,7 +76,7 @@ public final class ChannelView {
     Ending ending = view.ending(offset);
     boolean isUnknown = ending.outcome() == Outcome.ENDED;
     if (isUnknown && offset < channel.startOffset()) {
-      return new ChannelTrace(name, State.BEFORE_START, 0, "", "", "", 0, 0, List.of());
+      return ChannelTrace.of(name, State.BEFORE_START, 0, List.of());
     }
     return new ChannelTrace(
         name,

@@ -44,31 +44,6 @@ public record StoredMessage(
     Optional<String> publisherClientId,
     Optional<String> publisherIdentity) {
 
-  public StoredMessage(
-      long id,
-      long timestampNanos,
-      long dueMillis,
-      String publishedBy,
-      Optional<ChannelName> audience,
-      String key,
-      String headers,
-      int bodyBytes,
-      byte[] body) {
-    this(
-        id,
-        timestampNanos,
-        dueMillis,
-        publishedBy,
-        audience,
-        key,
-        headers,
-        bodyBytes,
-        body,
-        Optional.empty(),
-        Optional.empty(),
-        Optional.empty());
-  }
-
   /** A copy with the body truncated to {@code bodyBytesMax}. If that is 0, the match is omitted. */
   StoredMessage shown(int bodyBytesMax, Optional<Excerpt> found) {
     byte[] prefix = body.length <= bodyBytesMax ? body : Arrays.copyOf(body, bodyBytesMax);
@@ -98,7 +73,10 @@ public record StoredMessage(
         letter.key(),
         headers,
         letter.body().length,
-        letter.body());
+        letter.body(),
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty());
   }
 
   /** The error for a request for a message that does not exist. */

@@ -51,10 +51,6 @@ final class AppendQueue {
   private long waitingSinceNanos; // when the oldest waiting append arrived
   private long writingSinceNanos; // when the oldest append being written arrived
 
-  AppendQueue(int partition, int batchBytesMax, DedupWindow keys) {
-    this(partition, batchBytesMax, batchBytesMax, keys);
-  }
-
   AppendQueue(int partition, int batchBytesMax, int grownBytesMax, DedupWindow keys) {
     this.partition = partition;
     this.grownBytesMax = grownBytesMax;

@@ -148,7 +148,8 @@ class OrderingKeysTest {
   })
   void aPublisherIsAHeaderOrAClientIdOrAnIpAddress(
       String address, String clientId, String headers, String key) {
-    MessageBatch batch = message(PublishMetadata.of(address, clientId), Headers.ofFirst(headers));
+    MessageBatch batch =
+        message(PublishMetadata.of(address, clientId, ""), Headers.ofFirst(headers));
     assertThat(by("publisher").text(batch, BASE)).isEqualTo(key);
     assertThat(batch.publisher(BASE)).isEqualTo(address);
   }
@@ -164,7 +165,8 @@ class OrderingKeysTest {
           key       | {"n":1}                  | {"n":1}
           """)
   void aDeadLetterNamesItsPublisherOnlyIfThatIsItsKey(String orderBy, String json, String kept) {
-    MessageBatch batch = message(PublishMetadata.of("10.0.0.7:1", "web-1"), Headers.ofFirst(json));
+    MessageBatch batch =
+        message(PublishMetadata.of("10.0.0.7:1", "web-1", ""), Headers.ofFirst(json));
     assertThat(by(orderBy).headersToKeep(batch, BASE)).isEqualTo(kept);
   }
 }

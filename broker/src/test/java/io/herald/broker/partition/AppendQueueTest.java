@@ -3,8 +3,10 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
@@ -23,7 +25,8 @@ import org.junit.jupiter.api.Test;
 class AppendQueueTest {
   private static final int FRAME = MessageFrame.HEADER_BYTES + 6;
 
-  private AppendQueue queue = new AppendQueue(1, 5 * FRAME, new DedupWindow(1000, 3, age -> true));
+  private AppendQueue queue =
+      new AppendQueue(1, 5 * FRAME, 5 * FRAME, new DedupWindow(1000, 3, age -> true));
   private final TestInbox<AppendReply> publisher = TestInbox.create();
   private long lastToken;
 
@@ -40,7 +43,16 @@ class AppendQueueTest {
     Deferrals deferrals =
         deferred < 0 ? Deferrals.NONE : new Deferrals(new long[] {deferred}, new long[] {99});
     queue.add(
-        new Append(++lastToken, frames, count, 6 * count, deferrals, metadata, publisher.getRef()));
+        new Append(
+            ++lastToken,
+            frames,
+            count,
+            6 * count,
+            deferrals,
+            metadata,
+            AppendTarget.DIRECT,
+            Forwarder.NONE,
+            publisher.getRef()));
   }
 
   /** The next batch, published at this time. */

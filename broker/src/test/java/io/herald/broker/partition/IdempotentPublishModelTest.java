@@ -3,8 +3,10 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -111,7 +113,16 @@ class IdempotentPublishModelTest {
       metadata = metadata.once(new DedupKey(random.nextInt(keysUsed), 7).asAutomatic());
     }
     Append append =
-        new Append(++lastToken, frames, count, count, Deferrals.NONE, metadata, publisher.getRef());
+        new Append(
+            ++lastToken,
+            frames,
+            count,
+            count,
+            Deferrals.NONE,
+            metadata,
+            AppendTarget.DIRECT,
+            Forwarder.NONE,
+            publisher.getRef());
     unanswered.put(append.token(), append);
     queue.add(append);
   }
@@ -230,6 +241,11 @@ class IdempotentPublishModelTest {
   /** Recovers a fresh partition from the stored state. */
   private void recover() {
     store.recover();
-    queue = new AppendQueue(0, 20 * (MessageFrame.HEADER_BYTES + 1), store.recoveredWindow(now));
+    queue =
+        new AppendQueue(
+            0,
+            20 * (MessageFrame.HEADER_BYTES + 1),
+            20 * (MessageFrame.HEADER_BYTES + 1),
+            store.recoveredWindow(now));
   }
 }

@@ -3,8 +3,10 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.history.Retention;
 import io.herald.broker.history.Retention.Limit;
 import io.herald.persistence.partition.ManifestEvent.MessagesDropped;
@@ -172,7 +174,16 @@ class PartitionModelTest {
             ? Deferrals.NONE
             : new Deferrals(new long[] {count - 1L}, new long[] {random.nextInt(10_000)});
     Append append =
-        new Append(++lastToken, frames, count, count, deferrals, metadata, publisher.getRef());
+        new Append(
+            ++lastToken,
+            frames,
+            count,
+            count,
+            deferrals,
+            metadata,
+            AppendTarget.DIRECT,
+            Forwarder.NONE,
+            publisher.getRef());
     unanswered.put(append.token(), append);
     queue.add(append);
   }
@@ -238,7 +249,7 @@ class PartitionModelTest {
   }
 
   private void recoverQueue() {
-    queue = new AppendQueue(0, 20 * FRAME, store.recoveredWindow(now));
+    queue = new AppendQueue(0, 20 * FRAME, 20 * FRAME, store.recoveredWindow(now));
   }
 
   // ---- retention, as the partition does it

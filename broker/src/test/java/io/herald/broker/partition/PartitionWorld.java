@@ -13,8 +13,10 @@ import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.stream.javadsl.Sink;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
+import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.archive.NodeArchive;
@@ -524,7 +526,15 @@ public final class PartitionWorld implements AutoCloseable {
     long token = ++lastToken;
     tell(
         new PartitionProtocol.Append(
-            token, frames, offsets.length, bytes, deferrals, metadata, publisher.ref()));
+            token,
+            frames,
+            offsets.length,
+            bytes,
+            deferrals,
+            metadata,
+            AppendTarget.DIRECT,
+            Forwarder.NONE,
+            publisher.ref()));
     return token;
   }
 

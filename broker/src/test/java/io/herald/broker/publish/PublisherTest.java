@@ -118,7 +118,8 @@ class PublisherTest {
         new OpenTopic(
             ORDERS,
             new TopicSpec(1, false),
-            List.of(new PartitionRef(0, partition.getRef(), true))));
+            List.of(new PartitionRef(0, partition.getRef(), true))),
+        () -> {});
   }
 
   private CompletableFuture<Published> publish(String body) {

@@ -117,7 +117,8 @@ class WaitingPublishTest {
 
   private void open(int partitions, int available, TestInbox<PartitionProtocol.Command> at) {
     var partition = new PartitionRef(available, at.getRef(), true);
-    directory.add(new OpenTopic(ORDERS, new TopicSpec(partitions, false), List.of(partition)));
+    directory.add(
+        new OpenTopic(ORDERS, new TopicSpec(partitions, false), List.of(partition)), () -> {});
   }
 
   private void start(int available) {

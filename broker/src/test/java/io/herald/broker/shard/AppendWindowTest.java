@@ -4,12 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.actor.testkit.typed.javadsl.TestInbox;
+import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Appended;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Rejected;
 import io.herald.broker.api.ConnectionMessage.AppendReply.TopicGone;
 import io.herald.broker.api.ConnectionMessage.AppendReply.Unconfirmed;
 import io.herald.broker.api.PartitionProtocol.Append;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
 import java.time.Duration;
@@ -44,6 +46,8 @@ class AppendWindowTest {
             (int) token, // the window assigns a new one
             Deferrals.NONE,
             PublishMetadata.UNKNOWN,
+            AppendTarget.DIRECT,
+            Forwarder.NONE,
             publisher.getRef()),
         now);
   }

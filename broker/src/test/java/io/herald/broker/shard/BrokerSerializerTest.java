@@ -1,5 +1,6 @@
 package io.herald.broker.shard;
 
+import static java.util.Optional.empty;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -185,7 +186,7 @@ class BrokerSerializerTest {
                 Map.of("channel", "c", "kind", 0, "ids", List.of(7), "unheard", true)))
         .isEqualTo(new SettleMessages(new ChannelName("c"), (byte) 0, List.of(7L), 0, 0));
     assertThat(read("request.ConfigChange", Map.of("values", Map.of())))
-        .isEqualTo(new ConfigChange(Optional.empty(), Map.of()));
+        .isEqualTo(new ConfigChange(empty(), Map.of()));
   }
 
   /** A string in an unknown component shifts the numbers by which later strings are repeated. */
@@ -309,9 +310,10 @@ class BrokerSerializerTest {
             0,
             List.of(),
             Optional.of(Outcome.GAVE_UP),
-            Optional.empty(),
+            empty(),
             false);
-    var message = new StoredMessage(1, 1, 0, "", Optional.empty(), "", "", 1, new byte[0]);
+    var message =
+        new StoredMessage(1, 1, 0, "", empty(), "", "", 1, new byte[0], empty(), empty(), empty());
     var sent = new TraceMessage.MessageTrace(message, List.of(trace));
     byte[] bytes = serializer.toBinary(sent);
     assertThat(new String(bytes, StandardCharsets.ISO_8859_1)).contains("gave_up");
@@ -328,7 +330,19 @@ class BrokerSerializerTest {
       long nanos = 1_750_000_000_000_000_000L + n;
       entries.add(
           new ChannelPeek.Entry(
-              new StoredMessage(nanos, nanos, 0, address, Optional.empty(), "", "", 1, new byte[0]),
+              new StoredMessage(
+                  nanos,
+                  nanos,
+                  0,
+                  address,
+                  empty(),
+                  "",
+                  "",
+                  1,
+                  new byte[0],
+                  empty(),
+                  empty(),
+                  empty()),
               new ChannelTrace(
                   new ChannelName("c"),
                   ChannelTrace.State.IN_FLIGHT,
@@ -338,7 +352,10 @@ class BrokerSerializerTest {
                   address,
                   1_750_000_000_000L + n,
                   1_750_000_060_000L + n,
-                  List.of()),
+                  List.of(),
+                  empty(),
+                  empty(),
+                  false),
               n));
     }
     assertThat(

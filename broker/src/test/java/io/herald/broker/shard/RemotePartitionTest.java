@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import akka.Done;
 import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
+import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
@@ -18,6 +19,7 @@ import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.UndeliveredResponder;
 import io.herald.broker.partition.TestConsumer;
@@ -82,6 +84,8 @@ class RemotePartitionTest {
             laidOut.bodyBytes(),
             Deferrals.NONE,
             laidOut.metadata(),
+            AppendTarget.DIRECT,
+            Forwarder.NONE,
             publisher.ref()));
   }
 

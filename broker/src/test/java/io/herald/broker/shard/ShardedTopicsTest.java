@@ -224,11 +224,12 @@ class ShardedTopicsTest {
     assertThat(announced.topics()).containsExactly("orders");
     assertThat(announced.channels()).containsExactly("orders/archive");
 
-    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, replyTo));
     assertThat(shared.directory().find(ORDERS)).isNull();
     kit.createTestProbe().awaitAssert(TIMEOUT, () -> expectNothingAnnounced());
     expectReason(
-        this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo)),
+        this.<Done>ask(
+            replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, replyTo)),
         Reason.TOPIC_NOT_FOUND);
   }
 
@@ -295,7 +296,7 @@ class ShardedTopicsTest {
   @Test
   void aDeletedTopicIsRecreatedByItsNextPublisher() {
     publish("before");
-    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, replyTo));
     publish("after");
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
   }
@@ -677,7 +678,8 @@ class ShardedTopicsTest {
     expectNoQuorum(answer(new ShowConfig()));
     expectNoQuorum(
         this.<Done>ask(to -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), to)));
-    expectNoQuorum(this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, to)));
+    expectNoQuorum(
+        this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, to)));
     assertThat(subscribe(ALL)).isEqualTo(new ConnectionMessage.SubscribeFailed(NO_QUORUM));
     leadership.elect();
     expectReason(answer(new ShowConfig()), Reason.TOPIC_NOT_FOUND);
@@ -699,7 +701,8 @@ class ShardedTopicsTest {
     expectNoQuorum(publishTo(1));
     expectNoQuorum(answer(new PauseTopic(false)));
     expectNoQuorum(answer(new CreateChannel(new ChannelName("new"), List.of())));
-    expectNoQuorum(this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, to)));
+    expectNoQuorum(
+        this.<Done>ask(to -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, to)));
     assertThat(state().paused()).isTrue();
     assertThat(subscribe(1)).isEqualTo(new ConnectionMessage.SubscribeFailed(NO_QUORUM));
     assertThat(subscribe(ALL)).isInstanceOf(ConnectionMessage.Subscribed.class);
@@ -762,7 +765,7 @@ class ShardedTopicsTest {
         .isOne();
     assertThat(publishTo(0).getValue().firstId()).isGreaterThan(lost);
     assertThat(publishTo(1).getValue().firstId()).isEqualTo(kept + 1);
-    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, replyTo));
     expectReason(answer(new ShowConfig()), Reason.TOPIC_NOT_FOUND);
   }
 
@@ -844,7 +847,7 @@ class ShardedTopicsTest {
     assertThat(publishTo(shard).isSuccess()).isTrue();
     TopicState before = state();
     shardWithoutPurges = shard;
-    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, replyTo));
+    expectDone(replyTo -> new TopicsProtocol.DeleteTopic(ORDERS, Cancellation.NONE, replyTo));
     assertThat(leadership.listener.resigned(shard)).succeedsWithin(TIMEOUT);
     shardWithoutPurges = -1;
     assertThat(purge(new PartitionId(ORDERS, before.incarnation(), shard).tombstonePersistenceId()))

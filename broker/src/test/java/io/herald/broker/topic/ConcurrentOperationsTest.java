@@ -17,6 +17,7 @@ import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.request.MoveChannel;
@@ -111,7 +112,7 @@ class ConcurrentOperationsTest {
   void aTopicIsDeletedWhileItIsExpanded() {
     create();
     var expanded = send(to -> expansion(8, to));
-    var deleted = send(to -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow()));
+    var deleted = send(to -> new TopicsProtocol.DeleteTopic(TOPIC, Cancellation.NONE, to.narrow()));
     // A new partition may start after the deletion.
     assertThat(expanded.receiveMessage(TIMEOUT).toString())
         .containsAnyOf("keyPartitions=8", "no such topic");
@@ -312,7 +313,7 @@ class ConcurrentOperationsTest {
         request -> new TopicsProtocol.Ask(TOPIC, request, to.narrow());
     return switch (operation) {
       case CREATE -> new TopicsProtocol.CreateTopic(TOPIC, TopicSpec.of(2), to.narrow());
-      case DELETE -> new TopicsProtocol.DeleteTopic(TOPIC, to.narrow());
+      case DELETE -> new TopicsProtocol.DeleteTopic(TOPIC, Cancellation.NONE, to.narrow());
       case EXPAND -> expansion(random.nextInt(2, 5), to);
       case DECLARE ->
           ask.apply(Reconfiguration.DeclareTopic.of(1, ttl, Map.of(CHANNELS.get(0), rate)));

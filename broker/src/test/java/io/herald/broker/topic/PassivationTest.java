@@ -21,6 +21,7 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.RevocableEpoch;
 import io.herald.broker.partition.SimulatedDisk;
 import io.herald.broker.partition.TestConsumer;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Change.EmptyChannel;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
@@ -133,7 +134,7 @@ class PassivationTest {
     assertThat(count(Count.FINISHED)).isEqualTo(2);
     assertThat(count(Count.MESSAGES)).isEqualTo(2);
 
-    this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(name, replyTo));
+    this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(name, Cancellation.NONE, replyTo));
     assertThat(world.shared.activity().idle()).isEmpty();
     assertThat(world.shared.stats().topics()).isEmpty();
   }
@@ -207,7 +208,7 @@ class PassivationTest {
     awaitIdle();
     apply(new EmptyChannel(CHANNEL));
     awaitIdle();
-    this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(name, replyTo));
+    this.<Done>ask(replyTo -> new TopicsProtocol.DeleteTopic(name, Cancellation.NONE, replyTo));
   }
 
   @Test

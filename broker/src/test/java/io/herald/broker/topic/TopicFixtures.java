@@ -46,6 +46,6 @@ public final class TopicFixtures {
   /** Like the other overload, with the given available partitions. */
   public static void open(
       TopicDirectory directory, TopicName name, TopicSpec spec, PartitionRef... usable) {
-    directory.add(new OpenTopic(name, spec, List.of(usable)));
+    directory.add(new OpenTopic(name, spec, List.of(usable)), () -> {});
   }
 }

@@ -36,6 +36,7 @@ import io.herald.broker.partition.PartitionActivity;
 import io.herald.broker.partition.TopicContext;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.Applied;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.request.ReplyCollector;
@@ -253,7 +254,11 @@ class TopicsModelTest {
         TopicSpec spec = TopicSpec.of(1);
         ask("create", name, to -> new TopicsProtocol.CreateTopic(name, spec, to.narrow()));
       }
-      case 2, 3 -> ask("delete", name, to -> new TopicsProtocol.DeleteTopic(name, to.narrow()));
+      case 2, 3 ->
+          ask(
+              "delete",
+              name,
+              to -> new TopicsProtocol.DeleteTopic(name, Cancellation.NONE, to.narrow()));
       case 4 -> {
         var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
         ask("publish", name, to -> new TopicsProtocol.Publish(name, "", -1, layout, to.narrow()));

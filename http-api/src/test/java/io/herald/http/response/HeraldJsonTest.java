@@ -1,5 +1,6 @@
 package io.herald.http.response;
 
+import static java.util.Optional.empty;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.inspect.ChannelTrace;
@@ -13,7 +14,6 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -34,14 +34,19 @@ class HeraldJsonTest {
             "10.0.0.7:1",
             state == State.FINISHED ? 0 : 1_795_702_432_129L,
             1_795_702_492_129L,
-            timeline));
+            timeline,
+            empty(),
+            empty(),
+            false));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"<", "&", "\"", "\n", "\b", "\0", "\0aaaa", "\0\"\"\"\"", "é", "😀"})
   void aLargeBodyUsesAtMostThreeTimesItsSize(String piece) {
     byte[] body = piece.repeat(10_000).getBytes(StandardCharsets.UTF_8);
-    var message = new StoredMessage(1, 1, 0, "", Optional.empty(), "", "", body.length, body);
+    var message =
+        new StoredMessage(
+            1, 1, 0, "", empty(), "", "", body.length, body, empty(), empty(), empty());
     assertThat(HeraldJson.write(MessageResponse.of(message)).length)
         .isLessThan(3 * body.length + 500);
   }
@@ -49,7 +54,19 @@ class HeraldJsonTest {
   @Test
   void onlyBodiesAndHeadersKeepTheirHtmlCharacters() {
     var message =
-        new StoredMessage(1, 1, 0, "", Optional.empty(), "", "{\"h\":\"&\"}", 1, new byte[] {'<'});
+        new StoredMessage(
+            1,
+            1,
+            0,
+            "",
+            empty(),
+            "",
+            "{\"h\":\"&\"}",
+            1,
+            new byte[] {'<'},
+            empty(),
+            empty(),
+            empty());
     assertThat(HeraldJson.text(List.of(MessageResponse.of(message), ">\u2028é")))
         .contains("\"h\":\"&\"", "\"body\":\"<\"")
         .endsWith("\"\\u003e\\u2028é\"]");
@@ -63,11 +80,14 @@ class HeraldJsonTest {
             1_795_702_430_385_159_179L,
             0,
             "",
-            Optional.empty(),
+            empty(),
             "",
             "",
             9,
-            "<o 2é".getBytes(StandardCharsets.UTF_8));
+            "<o 2é".getBytes(StandardCharsets.UTF_8),
+            empty(),
+            empty(),
+            empty());
     Trace trace =
         new Trace(
             new TopicName("orders"),

@@ -46,11 +46,7 @@ final class Replica {
   private int markerCount;
   private int registrationCount;
 
-  Replica(NodeId self, int rowsMax) {
-    this(self, rowsMax, RegistryParts.EMPTY);
-  }
-
-  /** Resumes from the parts of an earlier replica. */
+  /** Starts with {@link RegistryParts#EMPTY}, or resumes from the parts of an earlier replica. */
   Replica(NodeId self, int rowsMax, RegistryParts parts) {
     this.self = self;
     this.rowsMax = rowsMax;

@@ -99,7 +99,7 @@ class PartSerializerTest {
   }
 
   private static Replica busyReplica() {
-    Replica replica = new Replica(NODE, 10_000);
+    Replica replica = new Replica(NODE, 10_000, RegistryParts.EMPTY);
     replica.members(Set.of(NODE));
     Instant now = Instant.ofEpochMilli(1_000);
     for (long serial = 1; serial <= 20; serial++) {

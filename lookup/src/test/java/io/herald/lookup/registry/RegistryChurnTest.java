@@ -16,8 +16,8 @@ class RegistryChurnTest {
 
   private static final NodeId SELF = new NodeId("one", 1);
 
-  private final Replica replica = new Replica(SELF, 100);
-  private final Replica large = new Replica(SELF, 100_000);
+  private final Replica replica = new Replica(SELF, 100, RegistryParts.EMPTY);
+  private final Replica large = new Replica(SELF, 100_000, RegistryParts.EMPTY);
 
   @Test
   void churnOfEphemeralTopicsIsLimitedUntilTheMarkersExpire() {

@@ -17,7 +17,7 @@ class RegistryMergeTest {
 
   private static Replica replica(String name) {
     NodeId self = new NodeId(name, 1);
-    Replica replica = new Replica(self, 100_000);
+    Replica replica = new Replica(self, 100_000, RegistryParts.EMPTY);
     replica.members(Set.of(new NodeId("one", 1), new NodeId("two", 1)));
     ProducerInfo producer = new ProducerInfo(name + ":1", name, name, 1, 2, "1.3.0", "", "");
     replica.apply(new RegistryChange.Connect(ProducerId.OWN_BROKER, producer), START);

@@ -22,7 +22,7 @@ class RegistryModelTest {
   private static final List<String> CHANNELS = List.of("x", "y", "z#ephemeral");
   private static final int HOST_COUNT = 4;
 
-  private final Replica replica = new Replica(SELF, 1_000);
+  private final Replica replica = new Replica(SELF, 1_000, RegistryParts.EMPTY);
   private final PlainRegistrationDb plain = new PlainRegistrationDb(RegistryRules.DEFAULT);
   private final Map<Long, Instant> heard = new HashMap<>();
   private final List<Long> connected = new ArrayList<>();

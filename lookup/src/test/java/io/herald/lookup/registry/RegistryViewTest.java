@@ -26,8 +26,8 @@ class RegistryViewTest {
   private static final RegistryRules RULES = RegistryRules.DEFAULT;
   private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 
-  private final Replica here = new Replica(HERE, 8);
-  private final Replica there = new Replica(THERE, 8);
+  private final Replica here = new Replica(HERE, 8, RegistryParts.EMPTY);
+  private final Replica there = new Replica(THERE, 8, RegistryParts.EMPTY);
   private final Map<Long, Instant> heard = new HashMap<>();
   private final Map<Integer, NodeId> leaders = new HashMap<>(); // by partition
   private Set<NodeId> members = Set.of(HERE, THERE);

@@ -58,7 +58,7 @@ class ReplicaSimulationTest {
   }
 
   private void deleteAllAndSettle(Random random, long seed) {
-    Replica stale = new Replica(nodes.get(2), 1_000);
+    Replica stale = new Replica(nodes.get(2), 1_000, RegistryParts.EMPTY);
     for (int index = 0; index < RegistryParts.COUNT; index++) {
       stale.merge(index, replicas.get(2).parts().part(index));
     }
@@ -94,7 +94,7 @@ class ReplicaSimulationTest {
       underway.add(new ArrayList<>());
     }
     for (int i = 0; i < REPLICAS; i++) {
-      Replica replica = new Replica(nodes.get(i), 1_000);
+      Replica replica = new Replica(nodes.get(i), 1_000, RegistryParts.EMPTY);
       replica.members(Set.copyOf(nodes));
       replicas.add(replica);
       for (int producer = 0; producer < 2; producer++) {

@@ -41,11 +41,6 @@ public record PublishMetadata(
     this(publisher, key, audience, headers, List.of());
   }
 
-  /** Metadata with only the address and the ID of a client that has not authenticated. */
-  public static PublishMetadata of(String address, String clientId) {
-    return of(address, clientId, "");
-  }
-
   /**
    * Metadata that only names the client.
    *

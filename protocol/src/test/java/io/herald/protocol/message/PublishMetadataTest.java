@@ -18,7 +18,7 @@ class PublishMetadataTest {
           assertThat(PublishMetadata.clientIdOf(metadata.publisher())).isEqualTo(ifAny(clientId));
           assertThat(PublishMetadata.identityOf(metadata.publisher())).isEqualTo(ifAny(identity));
           assertThat(metadata.publisherName()) // ordering and publish limits depend on it
-              .isEqualTo(PublishMetadata.of(address, clientId).publisherName());
+              .isEqualTo(PublishMetadata.of(address, clientId, "").publisherName());
         }
       }
     }
