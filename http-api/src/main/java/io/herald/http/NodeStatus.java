@@ -113,12 +113,6 @@ public interface NodeStatus {
    */
   CompletionStage<Done> unfreeze(boolean isConfirmed);
 
-  /**
-   * The ID of the site's freeze if it is complete, and otherwise empty. If two calls return the
-   * same ID, the store had every acknowledged publish and FIN between them. Does not block.
-   */
-  OptionalLong completedFreeze();
-
   /** The store, as an import sees it. */
   ImportService.Store store();
 

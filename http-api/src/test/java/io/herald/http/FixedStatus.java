@@ -149,11 +149,6 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public OptionalLong completedFreeze() {
-    return OptionalLong.empty();
-  }
-
-  @Override
   public void drain() {
     drains.incrementAndGet();
   }

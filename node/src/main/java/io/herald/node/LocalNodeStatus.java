@@ -17,7 +17,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -130,11 +129,6 @@ record LocalNodeStatus(
   @Override
   public CompletionStage<Done> unfreeze(boolean isConfirmed) {
     return withHttpError(site.orElseThrow(this::cannotFreeze).unfreeze(isConfirmed));
-  }
-
-  @Override
-  public OptionalLong completedFreeze() {
-    return site.map(SiteAgreement::completedFreeze).orElse(OptionalLong.empty());
   }
 
   private static CompletionStage<Done> withHttpError(CompletionStage<Done> request) {

@@ -21,6 +21,8 @@ import org.junit.jupiter.api.Test;
 @Tag("simulation")
 class SimulationTest {
   private static final String REGRESSIONS = "1:1=src/test/resources/model-regressions.txt";
+  private static final String CLUSTER_REGRESSIONS =
+      "3:1=src/test/resources/model-cluster-regressions.txt";
   private static final String LATE_REQUESTS = "3:1=src/test/resources/model-late-requests.txt";
 
   /** What the fixed seeds must reach: stored events, and what they overlap with. */
@@ -108,6 +110,7 @@ class SimulationTest {
             "3:6+2",
             "3:9+4",
             LATE_REQUESTS,
+            CLUSTER_REGRESSIONS,
             "1:100+16",
             "3:100");
 

@@ -14,6 +14,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.function.Predicate;
 
 /**
  * Decides how a freeze proceeds, from what one node knows at one moment.
@@ -128,6 +129,14 @@ public record FreezeRules(
     return minorityReason().or(() -> unconfirmed(reports().keySet(), step));
   }
 
+  /**
+   * What it takes for the site to count as superseded. A member that does not know would accept an
+   * unfreeze without a confirmation, even if the site was already frozen.
+   */
+  Optional<String> supersessionPending(long supersededStep) {
+    return awaited(members, report -> report.state().supersededStep() < supersededStep);
+  }
+
   /** What the freeze waits for; empty once it is complete. */
   Optional<String> freezePending() {
     return freezePending(own.state);
@@ -155,8 +164,12 @@ public record FreezeRules(
         : Optional.of("this node reaches no majority of the nodes; see herald cluster status");
   }
 
-  /** Explains one of the nodes that have not confirmed the step, and prefers a silent one. */
   private Optional<String> unconfirmed(Set<Endpoint> nodes, long step) {
+    return awaited(nodes, report -> report.confirmed() < step);
+  }
+
+  /** Explains one of the nodes that are behind, and prefers a silent one. */
+  private Optional<String> awaited(Set<Endpoint> nodes, Predicate<Report> isBehind) {
     Map<Endpoint, Report> reports = reports();
     Optional<Endpoint> silent = nodes.stream().filter(not(reports::containsKey)).findFirst();
     if (silent.isPresent()) {
@@ -165,7 +178,7 @@ public record FreezeRules(
               .formatted(silent.get()));
     }
     return nodes.stream()
-        .filter(node -> reports.get(node).confirmed() < step)
+        .filter(node -> isBehind.test(reports.get(node)))
         .min(comparing((Endpoint node) -> reports.get(node).pending().isEmpty()))
         .map(node -> explanation(node, reports.get(node)));
   }

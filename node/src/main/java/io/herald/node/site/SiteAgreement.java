@@ -108,7 +108,11 @@ public final class SiteAgreement {
     return await(
         Reason.FREEZE_PENDING,
         "the freeze is not complete yet",
-        () -> rules().freezePending().or(() -> unsaved(own.saved().supersededStep() < superseded)),
+        () ->
+            rules()
+                .freezePending()
+                .or(() -> isSuperseded ? rules().supersessionPending(superseded) : Optional.empty())
+                .or(() -> unsaved(own.saved().supersededStep() < superseded)),
         0);
   }
 

@@ -64,6 +64,18 @@ class FreezeRulesTest {
   }
 
   @Test
+  void aFrozenSiteIsSupersededOnlyOnceEveryMemberKnows() {
+    SiteState superseded = FROZEN.superseding();
+    Report knows = confirming(superseded);
+    long step = superseded.supersededStep();
+
+    assertThat(rules(superseded, Map.of(B, knows, C, confirming(FROZEN))).supersessionPending(step))
+        .hasValue("on node c:1 its confirmation is pending");
+    assertThat(rules(superseded, Map.of(B, knows)).supersessionPending(step)).isPresent();
+    assertThat(rules(superseded, Map.of(B, knows, C, knows)).supersessionPending(step)).isEmpty();
+  }
+
+  @Test
   void unfreezingASupersededSiteNeedsAConfirmation() {
     FreezeRules rules = rules(FROZEN.superseding(), Map.of(B, confirming(FROZEN)));
 
