@@ -58,11 +58,11 @@ public final class WebClient {
   /** The servers that a client calls, which determine its header limits and its use of proxies. */
   public enum Servers {
     /** The user has chosen them. */
-    CONFIGURED(128, 16 << 10),
+    CONFIGURED(512, 16 << 10),
     /** Configured servers that receive secrets, which a proxy must not see. */
-    DIRECT(128, 16 << 10),
+    DIRECT(512, 16 << 10),
     /** Anyone can register as an nsqd, so a response may use little memory. */
-    NODES(32, 1 << 10);
+    NODES(64, 4 << 10);
 
     private final int headersMax;
     private final int lineBytesMax;
