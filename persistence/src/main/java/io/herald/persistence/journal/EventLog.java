@@ -248,6 +248,13 @@ final class EventLog {
   private void checkIsNext(LogRecord.Batch batch) {
     long first = batch.firstSequenceNr();
     if (first <= writtenSequenceNr) {
+      long last = batch.lastSequenceNr();
+      if (last > writtenSequenceNr && writtenSequenceNr == view.deletedTo()) {
+        // Recovery took this write for a torn tail, although it was fsynced before its first
+        // events were deleted. The Raft log cannot replay the rest.
+        String what = "it ends at event " + writtenSequenceNr + " instead of " + last;
+        context.damaged().add(persistenceId, last, what);
+      }
       throw new AlreadyWrittenException(
           ("sequence number %d of %s has already been written (the highest is %d); is"
                   + " another actor writing to the same persistence ID?")
