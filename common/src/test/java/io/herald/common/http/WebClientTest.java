@@ -162,8 +162,8 @@ class WebClientTest {
     return List.of(
         "nonsense\r\n",
         "HTTP/1.1 200 OK\r\nContent-Length: 900\r\n\r\n" + "x".repeat(101),
-        "HTTP/1.1 200 OK\r\nLong: " + "x".repeat(2000),
-        "HTTP/1.1 200 OK\r\n" + "Many: x\r\n".repeat(40));
+        "HTTP/1.1 200 OK\r\nLong: " + "x".repeat(5000),
+        "HTTP/1.1 200 OK\r\n" + "Many: x\r\n".repeat(70));
   }
 
   @ParameterizedTest
