@@ -269,10 +269,7 @@ public final class SiteAgreement {
       return Optional.empty();
     }
     Optional<String> work = NodeRuntime.current().await(broker.freezePending());
-    if (work.isEmpty() && phase == Phase.SEALING) { // cursors are otherwise fsynced later
-      NodeRuntime.current().await(store.sync().toCompletableFuture());
-    }
-    return work;
+    return phase == Phase.SEALING ? work.or(store::syncProgress) : work;
   }
 
   private synchronized void worked(Optional<String> obstacle) {

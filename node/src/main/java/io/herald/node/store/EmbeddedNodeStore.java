@@ -146,6 +146,18 @@ final class EmbeddedNodeStore implements NodeStore {
             });
   }
 
+  /** Ignores an earlier failure, which only the next write would clear. A frozen site has none. */
+  @Override
+  public Optional<String> syncProgress() {
+    store.syncAll();
+    if (!store.hasUnsyncedFiles()) {
+      return Optional.empty();
+    }
+    StoreHealth health = store.health();
+    return Optional.of(
+        health.isHealthy() ? "the disk is slow" : "a write has failed: " + health.reason());
+  }
+
   @Override
   public Optional<BackupSource> backups() {
     return Optional.of(backups);

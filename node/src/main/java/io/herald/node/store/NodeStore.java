@@ -100,6 +100,15 @@ public interface NodeStore extends ImportService.Store, AutoCloseable {
     return Timeouts.START_STEP;
   }
 
+  /**
+   * Makes the channels' progress durable, which a store may otherwise do later. Blocks.
+   *
+   * @return why that has not succeeded yet
+   */
+  default Optional<String> syncProgress() {
+    return Optional.empty();
+  }
+
   /** The source of backups; empty with Cassandra. Available after {@link #open}. */
   default Optional<BackupSource> backups() {
     return Optional.empty();

@@ -75,6 +75,10 @@ final class BackgroundSync {
     NodeRuntime.current().await(round());
   }
 
+  boolean hasUnsyncedFiles() {
+    return !written.isEmpty();
+  }
+
   private void syncWritten() {
     writeBack.run();
     var files = new ArrayList<Runnable>();

@@ -224,6 +224,11 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     context.sync().syncAll();
   }
 
+  /** Whether a file has been written since its last successful fsync. */
+  public boolean hasUnsyncedFiles() {
+    return context.sync().hasUnsyncedFiles();
+  }
+
   /**
    * Makes the acknowledged writes durable without blocking, if the durability has not done so. The
    * resulting health says whether that has succeeded.
