@@ -234,10 +234,10 @@ class TopicPartitionTest {
     Received inFlight = current.next();
     world.apply(new DropHeld()); // nothing is held
     world.apply(new PauseTopic(true));
-    world.append(0, Collections.nCopies(10_000, "held"));
-    world.append(System.currentTimeMillis() + LONG, List.of("deferred"));
+    world.expectAppended(world.append(0, Collections.nCopies(10_000, "held")));
+    world.expectAppended(world.append(System.currentTimeMillis() + LONG, List.of("deferred")));
     world.apply(new DropHeld());
-    world.append(0, List.of("after"));
+    world.expectAppended(world.append(0, List.of("after")));
     assertThat(world.stats("behind").value(DEPTH)).isEqualTo(1);
     world.apply(new PauseTopic(false));
     current.finish(inFlight);
