@@ -747,7 +747,11 @@ class AdminCommandsTest {
       consumer.fin(NodeUnderTest.next(consumer).id());
       Await.until(
           "status warns",
-          () -> String.join(" ", lines("status", "--interval=0")).contains(warning));
+          () -> {
+            out.reset();
+            var unused = herald("status", "--interval=0"); // 3 while the dead-letter topic loads
+            return String.join(" ", out.toString(UTF_8).lines().toList()).contains(warning);
+          });
     }
     assertThat(String.join(" ", lines("channel", "describe", "lossy", "c")))
         .contains(warning, "herald dead-letters lossy c");
