@@ -14,6 +14,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -23,10 +24,13 @@ import java.util.List;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** {@code herald restore --topic} into a running node. Each test has its own topics. */
 class TopicRestoreTest {
@@ -257,6 +261,36 @@ class TopicRestoreTest {
     Matcher scratch = Pattern.compile("\\S+herald-restore-\\d+").matcher(output);
     assertThat(scratch.find()).isTrue();
     assertThat(Path.of(scratch.group())).doesNotExist();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"future.backup", "future/"})
+  void aTimeInTheFutureIsRejected(String name) throws Exception {
+    String backup = directory + "/" + name;
+    node.herald("backup", backup);
+
+    assertThat(node.herald(List.of(2), "restore", backup, "--topic=j", "--at=20270108143000"))
+        .contains("was read as 2612-05-02T", "in the future");
+  }
+
+  @Test
+  void theEndOfAPointIsAcceptedFromANodeWhoseClockIsAhead() throws Exception {
+    node.publish("k", "m0");
+    String backup = directory.resolve("ahead") + "/";
+    node.herald("backup", backup);
+    node.post("/topic/delete?topic=k");
+    Instant ended = Instant.now().plus(DELAY).truncatedTo(ChronoUnit.MILLIS);
+    try (Stream<Path> files = Files.walk(Path.of(backup, "points"))) {
+      Path index = files.filter(Files::isRegularFile).findAny().orElseThrow();
+      String[] parts = index.getFileName().toString().split("-", -1);
+      parts[2] = Long.toString(ended.toEpochMilli());
+      Files.move(index, index.resolveSibling(String.join("-", parts)));
+    }
+
+    node.herald(List.of(2), "restore", backup, "--topic=k", "--at=" + ended.plusSeconds(1));
+    node.herald("restore", backup, "--topic=k", "--at=" + ended);
+
+    assertThat(node.get("/topic/describe?topic=k").path("messages").asInt()).isEqualTo(1);
   }
 
   private static void create(String topicAndOptions, String... channels) throws Exception {

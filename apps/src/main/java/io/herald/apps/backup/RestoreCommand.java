@@ -27,6 +27,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashSet;
 import java.util.Optional;
 import java.util.Set;
@@ -67,7 +68,7 @@ public final class RestoreCommand implements Callable<Integer> {
   @Option(
       names = "--at",
       paramLabel = "TIME",
-      description = "Use the newest point that ended by this time: " + TimeText.FORMS + ".")
+      description = "Use the newest point that ended by this past time: " + TimeText.FORMS + ".")
   private String at;
 
   @Option(
@@ -119,6 +120,7 @@ public final class RestoreCommand implements Callable<Integer> {
           return end(asStandby(destination));
         }
         PointKey point = destination.select(time);
+        time.ifPresent(it -> requirePast(it, point.endedMillis()));
         destination.checkFormat(point);
         return restore((topics, directory) -> fromPoint(destination, point, topics, directory));
       }
@@ -179,7 +181,21 @@ public final class RestoreCommand implements Callable<Integer> {
             "no point ended by %s; this one ended at %s"
                 .formatted(time.get(), BackupText.time(ended)));
       }
+      requirePast(time.get(), ended);
     }
+  }
+
+  /**
+   * A future time is a mistake, and would select the newest point. Only the exact end of a point is
+   * allowed, because that comes from the node's clock, which may be ahead.
+   */
+  private void requirePast(Instant time, long endedMillis) {
+    Instant now = Instant.now();
+    node.require(
+        !time.isAfter(now) || time.equals(Instant.ofEpochMilli(endedMillis)),
+        ("--at=%s: was read as %s, which is in the future; it is now %s, and times without a zone"
+                + " are in %s. Add a zone, or use an ended time from herald backup --list")
+            .formatted(at, time, now.truncatedTo(ChronoUnit.SECONDS), ZoneId.systemDefault()));
   }
 
   private PointCheck.Result fromFile(Set<String> topics, Path directory) throws IOException {
