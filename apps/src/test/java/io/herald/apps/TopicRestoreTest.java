@@ -6,9 +6,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.sun.net.httpserver.HttpServer;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
+import java.io.ByteArrayOutputStream;
+import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -21,6 +26,9 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -90,7 +98,8 @@ class TopicRestoreTest {
       assertThat(bodies("a", "billing", "deferred")).containsExactlyInAnyOrder("m0", "later");
       assertThat(dueTime("a", "billing", "m0")).isCloseTo(due, within(1, ChronoUnit.MINUTES));
     }
-    assertThat(restore(1, "a")).contains("already exists and has 10 messages", "topic delete a");
+    assertThat(restore(1, "a")).contains("already exists and has 10 messages", "--merge");
+    assertThat(merge(0, "a")).contains("none were added");
   }
 
   @Test
@@ -139,6 +148,7 @@ class TopicRestoreTest {
     node.post("/topic/delete?topic=c.work.dead");
 
     restore(0, "c.work.dead");
+    merge(0, "c.work.dead");
 
     assertThat(bodies("c", "work", "dead")).containsExactly("m1");
     assertThat(bodies("c.work.dead", "alerts", "ready")).hasSize(2);
@@ -291,6 +301,240 @@ class TopicRestoreTest {
     node.herald("restore", backup, "--topic=k", "--at=" + ended);
 
     assertThat(node.get("/topic/describe?topic=k").path("messages").asInt()).isEqualTo(1);
+  }
+
+  @Test
+  void aMergeGivesWaitingMessagesToAllChannelsAndCanBeRepeated() throws Exception {
+    create("l&partition_num=2", "audit", "billing");
+    node.post("/topic/config?topic=l&retention-age=240h&trace-one-in=7&limit-bytes=1GiB");
+    node.post("/channel/config?topic=l&channel=billing&max-attempts=3");
+    node.publish("l", "old");
+    backUpAndDelete("l");
+    node.publish("l", "new");
+    node.post("/topic/config?topic=l&trace-one-in=9");
+
+    merge(0, "l");
+    assertThat(merge(0, "l")).contains("none were added").doesNotContain("warning");
+
+    for (String channel : List.of("audit", "billing")) {
+      assertThat(bodies("l", channel, "ready")).containsExactlyInAnyOrder("old", "new");
+    }
+    assertThat(node.get("/topic/describe?topic=l").path("partitions")).hasSize(2);
+    assertThat(values("/topic/config?topic=l"))
+        .containsOnlyKeys("retention-age", "trace-one-in", "limit-bytes")
+        .containsEntry("trace-one-in", "9")
+        .containsEntry("limit-bytes", "1GiB");
+    assertThat(values("/channel/config?topic=l&channel=billing")).containsKey("max-attempts");
+  }
+
+  @Test
+  void aMergeGivesEachChannelTheNewMessagesThatItMissed() throws Exception {
+    create("m", "first", "late", "absent");
+    node.publish("m", "old");
+    backUpAndDelete("m");
+    create("m", "first", "other");
+    node.publish("m&key=k&header.n=1", "early");
+    node.publish("m&defer=" + DELAY.toMillis(), "later");
+    node.post("/mpub?topic=m", "many\n".repeat(1500));
+    create("m", "late");
+    node.publish("m", "finished");
+    try (NsqConnection consumer = node.consumer("m", "late", 1)) {
+      consumer.fin(next(consumer).id());
+      awaitLag("m", "late", 0);
+    }
+
+    assertThat(merge(0, "m")).contains("copied 1502 new messages");
+
+    awaitLag("m", "first", 1504);
+    awaitLag("m", "absent", 1504);
+    awaitLag("m", "other", 1503);
+    awaitLag("m", "late", 1503);
+    assertThat(details("m", "late").get(0)).isEqualTo(details("m", "first").get(0));
+    awaitChannel("m", "late", it -> it.path("deferred").asInt() == 1);
+  }
+
+  @Test
+  void missedMessagesAreCopiedOnce() throws Exception {
+    create("n", "first", "late");
+    backUpAndDelete("n");
+    create("n", "first");
+    node.publish("n", "early");
+    create("n", "late");
+
+    merge(0, "n");
+
+    assertThat(merge(0, "n")).doesNotContain("copied");
+    assertThat(bodies("n", "late", "ready")).containsExactly("early");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {1, 5})
+  void aMergeKeepsEachKeyInOnePartition(int partitions) throws Exception {
+    String topic = "o" + partitions;
+    create(topic + "&partition_num=3&ordered=true", "work");
+    for (int n = 0; n < 12; n++) {
+      node.publish(topic + "&key=" + n % 6, "m" + n);
+    }
+    backUpAndDelete(topic);
+    create(topic + "&partition_num=" + partitions);
+    node.publish(topic + "&key=4", "new");
+
+    assertThat(merge(0, topic)).contains("stays unordered", "after the newer ones");
+    node.publish(topic + "&key=4", "newest");
+
+    assertThat(channel(topic, "work").path("order_by").asText()).isEqualTo("partition");
+    List<JsonNode> all = peek(topic, "work", "ready");
+    List<JsonNode> ofKey = all.stream().filter(it -> it.path("key").asInt() == 4).toList();
+    assertThat(all).hasSize(14);
+    assertThat(ofKey)
+        .map(it -> it.path("body").asText())
+        .containsExactly("new", "m4", "m10", "newest");
+    assertThat(ofKey)
+        .map(it -> it.path("partition").asInt())
+        .containsOnly("4".hashCode() % partitions);
+  }
+
+  @Test
+  void aMergeKeepsPausesAndLeavesOutSettingsThatDoNotFit() throws Exception {
+    create("p", "work", "skips");
+    node.post("/channel/config?topic=p&channel=work&order-by=header:user");
+    node.post("/channel/config?topic=p&channel=skips&skip=true");
+    node.post("/channel/pause?topic=p&channel=work");
+    node.post("/topic/pause?topic=p");
+    node.publish("p", "held");
+    backUpAndDelete("p");
+    create("p&partition_num=2");
+    node.publish("p", "new");
+
+    assertThat(merge(0, "p"))
+        .contains("order-by=header:user is not set", "skip=true is not set", "paused topic p");
+
+    assertThat(channel("p", "work").path("paused").asBoolean()).isTrue();
+    assertThat(bodies("p", "skips", "ready")).containsExactly("new");
+    node.post("/topic/unpause?topic=p");
+    merge(0, "p");
+    assertThat(bodies("p", "work", "ready")).containsExactlyInAnyOrder("new", "held");
+  }
+
+  @Test
+  void aMergeDoesNotFillATopic() throws Exception {
+    create("q", "one", "two", "three");
+    node.post("/topic/config?topic=q&limit-bytes=3MiB");
+    for (int n = 0; n < 3; n++) {
+      node.publish("q", "x".repeat(500_000));
+    }
+    backUpAndDelete("q");
+    node.publish("q", "new");
+    node.post("/topic/config?topic=q&limit-bytes=4MiB&when-full=drop-oldest");
+    assertThat(merge(1, "q")).contains("raise or remove that limit");
+    node.post("/topic/config?topic=q&limit-bytes=&when-full=");
+
+    assertThat(merge(0, "q")).contains("limit-bytes is not set");
+
+    node.publish("q", "accepted");
+    awaitLag("q", "three", 5);
+  }
+
+  @Test
+  void aMergeContinuesAnInterruptedRestore() throws Exception {
+    create("r", "one", "two");
+    node.post("/topic/config?topic=r&limit-bytes=1GiB");
+    for (int n = 0; n < 5; n++) {
+      node.publish("r", n + "x".repeat(600_000));
+    }
+    backUpAndDelete("r");
+    assertThat(restoreRejectingBatch(2, "r")).contains("partly restored", "--merge");
+    node.publish("r", "new");
+
+    assertThat(merge(0, "r")).contains("10 unfinished messages (2 from an earlier run)");
+
+    assertThat(bodies("r", "one", "ready"))
+        .map(it -> it.substring(0, 1))
+        .containsExactly("0", "1", "n", "2", "3", "4");
+    awaitLag("r", "two", 6);
+    assertThat(values("/topic/config?topic=r")).isEqualTo(Map.of("limit-bytes", "1GiB"));
+  }
+
+  @Test
+  void aMergeThatWouldDuplicateMessagesIsRejected() throws Exception {
+    create("s", "work");
+    node.publish("s", "old");
+    String other = directory.resolve("other.backup").toString();
+    node.herald("backup", other);
+    backUp("s");
+    assertThat(merge(1, "s")).contains("has not been deleted since this point");
+    node.post("/topic/delete?topic=s");
+    merge(0, "s");
+
+    assertThat(node.herald(List.of(1), "restore", other, "--topic=s", "--merge"))
+        .contains("from an earlier restore", "--at=");
+
+    assertThat(bodies("s", "work", "ready")).containsExactly("old");
+  }
+
+  @Test
+  void aMergeWarnsIfItCannotSeeAllNewMessages() throws Exception {
+    create("t", "work");
+    backUpAndDelete("t");
+    create("t");
+    node.post("/topic/config?topic=t&limit-bytes=2MiB&when-full=drop-oldest");
+    for (int n = 0; n < 8; n++) {
+      node.publish("t", "x".repeat(600_000));
+    }
+    Await.until(
+        "a drop", () -> node.get("/import/status?topic=t"), it -> it.path("trimmed").asBoolean());
+
+    assertThat(merge(0, "t")).contains("no longer retains all of its messages");
+  }
+
+  /** Restores through a proxy that rejects one of the batches, counted from 1. */
+  private static String restoreRejectingBatch(int number, String topic) throws Exception {
+    HttpClient http = HttpClient.newHttpClient();
+    AtomicInteger batches = new AtomicInteger();
+    var proxy = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    proxy.createContext(
+        "/",
+        exchange -> {
+          URI uri = URI.create("http://" + node.running().http() + exchange.getRequestURI());
+          var body = BodyPublishers.ofByteArray(exchange.getRequestBody().readAllBytes());
+          boolean rejects =
+              uri.getPath().endsWith("/messages") && batches.incrementAndGet() == number;
+          var request =
+              HttpRequest.newBuilder(uri)
+                  .method(rejects ? "PUT" : exchange.getRequestMethod(), body);
+          var response = http.sendAsync(request.build(), BodyHandlers.ofByteArray()).join();
+          exchange.sendResponseHeaders(response.statusCode(), 0);
+          exchange.getResponseBody().write(response.body());
+          exchange.close();
+        });
+    proxy.start();
+    try {
+      var out = new ByteArrayOutputStream();
+      var print = new PrintStream(out, true, UTF_8);
+      String server = "--server=127.0.0.1:" + proxy.getAddress().getPort();
+      String backup = directory.resolve(topic + ".backup").toString();
+      assertThat(
+              HeraldCommand.run(null, print, print, "restore", backup, "--topic=" + topic, server))
+          .isEqualTo(1);
+      return out.toString(UTF_8);
+    } finally {
+      proxy.stop(0);
+    }
+  }
+
+  private static String merge(int exitCode, String topic) {
+    String backup = directory.resolve(topic + ".backup").toString();
+    return node.herald(List.of(exitCode), "restore", backup, "--topic=" + topic, "--merge");
+  }
+
+  private static Map<String, String> values(String target) throws Exception {
+    Map<String, String> values = new TreeMap<>();
+    for (JsonNode each : node.get(target).path("settings")) {
+      if (each.hasNonNull("value")) {
+        values.put(each.path("name").asText(), each.path("value").asText());
+      }
+    }
+    return values;
   }
 
   private static void create(String topicAndOptions, String... channels) throws Exception {

@@ -23,7 +23,6 @@ import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.deadletter.DeadLetter;
-import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -84,7 +83,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
             exchange
                 .body(bytesMax, new HttpError(413, "BODY_TOO_BIG"))
                 .thenApply(body -> decode(exchange, body, layout))
-                .thenCompose(batch -> imports.append(target, partition, DedupKey.of(key), batch))
+                .thenCompose(batch -> imports.append(target, partition, key, batch))
                 .thenApply(ImportRoutes::stored));
   }
 

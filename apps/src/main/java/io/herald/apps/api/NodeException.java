@@ -111,6 +111,11 @@ public final class NodeException extends Exception {
     return code.startsWith("CONFIRMATION_REQUIRED");
   }
 
+  /** Whether the node changed nothing, because the request is invalid or breaks a rule. */
+  public boolean isInvalid() {
+    return status == 400;
+  }
+
   /** Whether a requested time is older than the topic's oldest message. */
   public boolean isBeforeOldest() {
     return status == 400 && getMessage().matches(".*timestamp \\S+ is before the retained range.*");

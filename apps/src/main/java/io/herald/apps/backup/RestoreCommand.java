@@ -66,6 +66,13 @@ public final class RestoreCommand implements Callable<Integer> {
   private String topic;
 
   @Option(
+      names = "--merge",
+      description =
+          "With --topic, add the backup to a topic that clients have created again, and keep its"
+              + " new messages. This also continues an interrupted restore.")
+  private boolean merges;
+
+  @Option(
       names = "--at",
       paramLabel = "TIME",
       description = "Use the newest point that ended by this past time: " + TimeText.FORMS + ".")
@@ -133,6 +140,7 @@ public final class RestoreCommand implements Callable<Integer> {
 
   private void checkOptions() {
     node.require((topic == null) != (dataPath == null), "specify either --data-path or --topic");
+    node.require(!merges || topic != null, "--merge needs --topic");
     boolean isStandby = follows || promotes;
     node.require(!(follows && promotes), "--follow cannot be combined with --promote");
     node.require(
@@ -224,6 +232,7 @@ public final class RestoreCommand implements Callable<Integer> {
     TopicRestore.run(
         node,
         topic,
+        merges,
         (topics, directory) -> {
           PointCheck.Result result = source.restore(topics, directory);
           String using = "reading " + BackupText.describe(result.point());
@@ -232,6 +241,7 @@ public final class RestoreCommand implements Callable<Integer> {
               .filter(line -> archive == null && said.add(line))
               .ifPresent(err::println);
           damage.addAll(result.damage());
+          return result.point();
         },
         err);
     damage.forEach(err::println);

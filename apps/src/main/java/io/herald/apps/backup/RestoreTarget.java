@@ -8,11 +8,19 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.imports.ImportBatch;
+import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.request.OrderingRules;
 import io.herald.common.retry.Retries;
 import io.herald.config.RuntimeSettings;
+import io.herald.config.TopicSettings;
 import io.herald.http.response.HeraldJson;
+import io.herald.http.response.MessageResponse;
+import io.herald.http.response.MessageResponse.ChannelPlace;
+import io.herald.http.response.ResponseBodies.Config;
+import io.herald.http.response.ResponseBodies.ConfigValue;
+import io.herald.http.response.ResponseBodies.Found;
+import io.herald.http.response.ResponseBodies.Trace;
 import io.herald.node.nsqd.NsqdImport;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicSpec;
@@ -20,9 +28,10 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageId;
-import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.time.Instant;
 import java.util.Arrays;
@@ -30,10 +39,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
@@ -49,11 +61,44 @@ final class RestoreTarget {
 
   private static final List<String> RATE_LIMITS = List.of("publish-rate", "publish-byte-rate");
   private static final List<String> SIZE_LIMITS = List.of("limit-bytes", "overflow-limit-bytes");
-  private static final String LARGEST_SIZE = Long.toString(1L << 50);
+  static final List<String> LIMITS =
+      Stream.concat(RATE_LIMITS.stream(), SIZE_LIMITS.stream()).toList();
+  private static final String LARGEST_SIZE =
+      RuntimeSettings.TOPIC.checkGiven("limit-bytes", Long.toString(1L << 50));
   private static final String WHEN_LIMITED = "when-limited";
 
-  /** A topic that exists; {@code messages} includes the finished ones that it retains. */
-  record Existing(long messages, long held, int partitions, int keyPartitions, boolean isOrdered) {}
+  /**
+   * A topic that exists.
+   *
+   * @param messages includes the finished ones that it retains
+   * @param tails the next offset of each partition, including the overflow
+   * @param bytes the size of each partition, as its limit counts it
+   */
+  record Existing(
+      long messages,
+      long held,
+      int keyPartitions,
+      boolean isOrdered,
+      Set<ChannelName> channels,
+      Map<Integer, Long> tails,
+      Map<Integer, Long> bytes) {
+    int partitions() {
+      return tails.size() - (tails.containsKey(MessageId.OVERFLOW_PARTITION) ? 1 : 0);
+    }
+
+    /** Whether a partition has at least this size, which one of the size limits specifies. */
+    boolean reaches(String limit, long size) {
+      boolean isOfOverflow = limit.startsWith("overflow");
+      return bytes.entrySet().stream()
+          .filter(each -> isOfOverflow == (each.getKey() == MessageId.OVERFLOW_PARTITION))
+          .anyMatch(each -> each.getValue() >= size);
+    }
+  }
+
+  /** Some messages of a partition, and the offset at which to continue. */
+  record Page(List<MessageResponse> messages, long next) {
+    static final long END = Long.MAX_VALUE;
+  }
 
   private final NodeClient client;
   private final PrintStream err;
@@ -87,23 +132,39 @@ final class RestoreTarget {
   Optional<Existing> find(TopicName topic) throws NodeException {
     try {
       JsonNode found = retries.run(() -> client.search(at("/topic/describe", topic)));
-      int partitions = 0;
+      Map<Integer, Long> tails = new TreeMap<>();
+      Map<Integer, Long> bytes = new TreeMap<>();
       for (JsonNode row : found.path("partitions")) {
-        partitions += row.path("priority").asText().equals(Priority.LOW.toString()) ? 0 : 1;
+        tails.put(row.required("partition").asInt(), row.required("next_offset").asLong());
+        bytes.put(row.required("partition").asInt(), row.required("bytes").asLong());
+      }
+      Set<ChannelName> channels = new TreeSet<>();
+      for (JsonNode row : found.path("channels")) {
+        channels.add(new ChannelName(row.required("channel").asText()));
       }
       return Optional.of(
           new Existing(
               found.required("messages").asLong(),
               found.required("held").asLong(),
-              partitions,
               found.required("key_partitions").asInt(),
-              found.required("ordered").asBoolean()));
+              found.required("ordered").asBoolean(),
+              channels,
+              tails,
+              bytes));
     } catch (NodeException failure) {
       if (failure.isNotFound()) {
         return Optional.empty();
       }
       throw failure;
     }
+  }
+
+  Existing require(TopicName topic) throws NodeException {
+    return find(topic).orElseThrow(() -> new NodeException("topic " + topic + " was deleted"));
+  }
+
+  Status status(TopicName topic) throws NodeException {
+    return read(at("/import/status", topic), Status.class);
   }
 
   /** Why an existing topic cannot keep the order of a backup's messages; empty if it can. */
@@ -127,14 +188,7 @@ final class RestoreTarget {
     int keyed = spec.keyPartitions();
     change(
         at("/topic/create", topic).with("partition_num", keyed).with("ordered", spec.isOrdered()));
-    if (find(topic)
-        .filter(it -> it.partitions() <= keyed && it.keyPartitions() < keyed)
-        .isPresent()) {
-      change(
-          at("/topic/partition/expand", topic)
-              .with("partition_num", keyed)
-              .with("remap-keys", true));
-    }
+    spreadKeys(topic, keyed);
     Map<String, Object> declaration =
         new TreeMap<>(visible(RuntimeSettings.TOPIC, wanted.config().topic()));
     if (spec.hasOverflow()) { // it remains after this setting is changed
@@ -154,43 +208,83 @@ final class RestoreTarget {
     }
   }
 
-  private static Map<String, String> visible(RuntimeSettings known, SettingValues stored) {
+  /** Spreads the keys over this many partitions, unless the topic has more. */
+  void spreadKeys(TopicName topic, int partitions) throws NodeException {
+    Existing found = require(topic);
+    if (found.partitions() <= partitions && found.keyPartitions() < partitions) {
+      change(
+          at("/topic/partition/expand", topic)
+              .with("partition_num", partitions)
+              .with("remap-keys", true));
+    }
+  }
+
+  static Map<String, String> visible(RuntimeSettings known, SettingValues stored) {
     Map<String, String> values = new TreeMap<>(stored.byName());
     values.keySet().removeIf(name -> known.find(name).isEmpty());
     return values;
   }
 
+  /** The limits of a topic that come from an operator, not from a backup or from its restore. */
+  Map<String, String> ownLimits(TopicName topic, TopicState backup) throws NodeException {
+    Map<String, String> own = settings(topic, Optional.empty());
+    own.keySet().retainAll(LIMITS);
+    own.entrySet().removeAll(backup.config().topic().byName().entrySet());
+    own.values().removeIf(LARGEST_SIZE::equals);
+    return own;
+  }
+
+  /** Whether a restore has been interrupted after {@link #suspendLimits}. */
+  boolean areLimitsSuspended(TopicName topic) throws NodeException {
+    Map<String, String> values = settings(topic, Optional.empty());
+    return SIZE_LIMITS.stream().map(values::get).anyMatch(LARGEST_SIZE::equals);
+  }
+
   /**
-   * Suspends the limits. Each channel gets its own copy of a message, so a backlog that was within
+   * Suspends some limits. Each channel gets its own copy of a message, so a backlog that was within
    * the size limit may exceed it now, and clients must not wait for the rate of the restore.
    */
-  void suspendLimits(TopicName topic) throws NodeException {
+  void suspendLimits(TopicName topic, List<String> names) throws NodeException {
     Map<String, String> none = new TreeMap<>();
-    RATE_LIMITS.forEach(name -> none.put(name, ""));
-    SIZE_LIMITS.forEach(name -> none.put(name, LARGEST_SIZE));
+    names.forEach(name -> none.put(name, SIZE_LIMITS.contains(name) ? LARGEST_SIZE : ""));
     apply(topic, none);
   }
 
-  /** Sets the limits of a backup, except those that would drop restored messages. */
-  void applyLimits(TopicName topic, TopicState wanted) throws NodeException {
-    Map<String, String> values = wanted.config().topic().byName();
-    for (String name : Stream.concat(RATE_LIMITS.stream(), SIZE_LIMITS.stream()).toList()) {
-      try {
-        apply(topic, Map.of(name, values.getOrDefault(name, "")));
-      } catch (NodeException failure) {
-        if (!failure.needsConfirmation()) {
-          throw failure;
-        }
+  /** Sets some limits of a backup, except those that would drop messages or reject publishes. */
+  void applyLimits(TopicName topic, TopicState wanted, List<String> names) throws NodeException {
+    Existing found = require(topic);
+    for (String name : names) {
+      String value = wanted.config().topic().byName().getOrDefault(name, "");
+      long size = sizeLimit(name, value);
+      if ((size > 0 && found.reaches(name, size)) || !applyIfHarmless(topic, name, value)) {
         apply(topic, Map.of(name, ""));
         err.printf(
-            "warning: %s is not set, because it would drop restored messages. When the channels"
+            "warning: %s is not set, because the topic exceeds it. When the channels"
                 + " have caught up, run herald topic config %s %s=%s%n",
-            name, topic, name, values.get(name));
+            name, topic, name, value);
       }
     }
   }
 
-  private void apply(TopicName topic, Map<String, ?> declaration) throws NodeException {
+  /** The bytes that a limit allows in a partition; 0 if it is unset or limits a rate. */
+  static long sizeLimit(String name, String value) {
+    TopicSettings only = TopicSettings.of(value.isEmpty() ? Map.of() : Map.of(name, value));
+    return Math.max(only.limitBytes(), only.overflowLimitBytes());
+  }
+
+  private boolean applyIfHarmless(TopicName topic, String name, String value) throws NodeException {
+    try {
+      apply(topic, Map.of(name, value));
+      return true;
+    } catch (NodeException failure) {
+      if (!failure.needsConfirmation()) {
+        throw failure;
+      }
+      return false;
+    }
+  }
+
+  void apply(TopicName topic, Map<String, ?> declaration) throws NodeException {
     byte[] body = HeraldJson.MAPPER.valueToTree(declaration).toString().getBytes(UTF_8);
     retries.run(() -> client.change(at("/topic/apply", topic), body));
   }
@@ -204,13 +298,96 @@ final class RestoreTarget {
     change(at("/channel/create", topic).with("channel", channel));
   }
 
-  void append(TopicName topic, Optional<ChannelName> channel, int partition, ImportBatch batch)
+  /** Creates the missing channels in one step, so that all start with the same message. */
+  void createTogether(TopicName topic, Set<ChannelName> channels) throws NodeException {
+    apply(topic, Map.of("channels", channels.stream().map(ChannelName::value).toList()));
+  }
+
+  /** Creates a channel unless it exists. It starts with the oldest retained message. */
+  void createAtOldest(TopicName topic, ChannelName channel) throws NodeException {
+    change(importing("declare", topic, Optional.of(channel)));
+  }
+
+  /** The settings that have been set on a topic or channel. */
+  Map<String, String> settings(TopicName topic, Optional<ChannelName> channel)
+      throws NodeException {
+    Map<String, String> values = new TreeMap<>();
+    for (ConfigValue each : read(config(topic, channel), Config.class).settings()) {
+      each.value().ifPresent(value -> values.put(each.name(), value));
+    }
+    return values;
+  }
+
+  void set(TopicName topic, Optional<ChannelName> channel, Map.Entry<String, String> setting)
+      throws NodeException {
+    change(config(topic, channel).with(setting.getKey(), setting.getValue()));
+  }
+
+  private static RequestTarget config(TopicName topic, Optional<ChannelName> channel) {
+    return at(channel.isPresent() ? "/channel/config" : "/topic/config", topic)
+        .with("channel", channel.orElse(null));
+  }
+
+  /** The retained messages of a partition from an offset on, with whole bodies or with none. */
+  Page page(TopicName topic, int partition, long from, boolean withBodies) throws NodeException {
+    RequestTarget search =
+        at("/message/search", topic)
+            .with("partition", partition)
+            .with("from", "offset:" + from)
+            .with("limit", PAGE)
+            .with("body", withBodies ? "full" : "none");
+    Found found = read(search, Found.class);
+    long next = found.isComplete() ? Page.END : found.lookedAt().get(0).answer().nextOffset();
+    return new Page(found.messages(), next);
+  }
+
+  /** The frames of the messages for all channels, from an offset on; about 1 MiB. */
+  byte[] frames(TopicName topic, int partition, long from) throws NodeException {
+    RequestTarget request =
+        at("/message/read", topic)
+            .with("partition", partition)
+            .with("from", "offset:" + from)
+            .with("keys", true);
+    return retries.run(
+        () -> {
+          try (InputStream in = client.open(request)) {
+            return in.readAllBytes();
+          } catch (IOException truncated) {
+            throw new NodeException("reading topic " + topic + " failed: " + truncated, truncated);
+          }
+        });
+  }
+
+  /** The channels that never receive a message, because they started after it. */
+  Set<ChannelName> startingAfter(TopicName topic, String messageId) throws NodeException {
+    RequestTarget trace = at("/message/trace", topic).with("id", messageId).with("body", "none");
+    return read(trace, Trace.class).channels().stream()
+        .filter(each -> each.place().state().equals("before_start"))
+        .map(ChannelPlace::channel)
+        .collect(Collectors.toSet());
+  }
+
+  private <T> T read(RequestTarget request, Class<T> type) throws NodeException {
+    return client.read(retries.run(() -> client.search(request)), type);
+  }
+
+  /**
+   * Stores a batch.
+   *
+   * @param label see {@link MergeProgress}; it is also the deduplication key
+   */
+  void append(
+      TopicName topic,
+      Optional<ChannelName> channel,
+      int partition,
+      Optional<String> label,
+      ImportBatch batch)
       throws NodeException {
     RequestTarget request =
         importing("messages", topic, channel)
             .with("partition", partition)
             .with("layout", batch.layout().name().toLowerCase(Locale.ROOT))
-            .with("once", runId + "-" + batches++);
+            .with("once", label.orElseGet(() -> runId + "-" + batches++));
     byte[] body = batch.encode();
     retries.run(() -> client.change(request, body));
   }

@@ -5,6 +5,7 @@ import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
 import io.herald.apps.api.HttpOptions;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.backup.ExtractedTopic.Part;
+import io.herald.apps.backup.MergeProgress.Run;
 import io.herald.apps.backup.RestoreTarget.Existing;
 import io.herald.apps.text.Human;
 import io.herald.apps.text.TextTable;
@@ -12,11 +13,15 @@ import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportBatch.Layout;
 import io.herald.broker.imports.ImportBatch.Message;
 import io.herald.broker.imports.ImportService.Disk;
+import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.common.text.ProgressLines;
+import io.herald.persistence.backup.Point;
 import io.herald.persistence.journal.FileErrors;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.DeadLetterTopic;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
@@ -24,9 +29,12 @@ import java.io.PrintStream;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
@@ -40,26 +48,35 @@ import java.util.function.Predicate;
  *           ─► pause ─► held messages ─► limits
  * </pre>
  *
- * <p>Until the first message of the topic is stored, an interrupted run can simply be repeated.
- * After that, the topic must be deleted first. Dead letters outlive their channel's topic, so only
- * those that do not already wait for a redrive are added.
+ * <p>With {@code --merge}, the topic may exist, and {@link TopicMerge} replaces its creation. The
+ * messages are always stored in the same order, so a merge also continues an interrupted run; see
+ * {@link MergeProgress}. Dead letters outlive their channel's topic, so only those that do not
+ * already wait for a redrive are added.
  */
 final class TopicRestore {
+  /** Bounds the heap for unsent messages, if one partition's keys are spread over many. */
+  private static final long BUFFERED_BYTES_MAX = 32L * ImportBatch.FULL_BYTES;
+
   /** The source of a restore. */
   interface Extractor {
     /**
      * Restores at least these topics into a data directory, with all their segments. Topics that
      * the backup lacks are left out. Every call must read the same point.
      */
-    void extract(Set<String> topics, Path emptyDirectory) throws IOException;
+    Point extract(Set<String> topics, Path emptyDirectory) throws IOException;
   }
 
   private final TopicName name;
+  private final boolean merges;
   private final RestoreTarget target;
   private final PrintStream err;
   private final ProgressLines progress;
   private final Map<ChannelName, ExtractedTopic> deadLetterTopics = new TreeMap<>();
+  private final Map<Integer, Long> positions = new HashMap<>(); // messages so far, by partition
   private ExtractedTopic topic;
+  private Point point;
+  private MergeProgress stored;
+  private Existing layout; // the partitions that receive the messages
   private volatile boolean isPartlyRestored;
 
   // What the backup contains, with a copy of each message for every channel that needs it.
@@ -67,23 +84,27 @@ final class TopicRestore {
   private long bytes;
   private long largestBody;
   private long missing;
+  private long ownLetters; // in a dead-letter topic
 
+  private long bufferedBytes;
   private long restoredMessages;
+  private long existingMessages;
   private long restoredLetters;
   private long existingLetters;
 
-  private TopicRestore(TopicName name, RestoreTarget target, PrintStream err) {
+  private TopicRestore(TopicName name, boolean merges, RestoreTarget target, PrintStream err) {
+    this.merges = merges;
     this.name = name;
     this.target = target;
     this.err = err;
     this.progress = new ProgressLines(err::println, System::nanoTime);
   }
 
-  static void run(HttpOptions node, String topic, Extractor backup, PrintStream err)
+  static void run(HttpOptions node, String topic, boolean merges, Extractor backup, PrintStream err)
       throws NodeException {
     node.require(TopicName.isValid(topic), "--topic=" + topic + ": not a valid topic name");
     var restore =
-        new TopicRestore(new TopicName(topic), new RestoreTarget(node.client(), err), err);
+        new TopicRestore(new TopicName(topic), merges, new RestoreTarget(node.client(), err), err);
     restore.requireEmpty(); // before the extraction, which can take long
     Thread atExit = new Thread(() -> err.println("interrupted; " + restore.advice()));
     Runtime.getRuntime().addShutdownHook(atExit);
@@ -99,10 +120,15 @@ final class TopicRestore {
       err.printf("extracting topic %s to %s (set TMPDIR to change that)%n", name, scratch.path());
       extract(backup, scratch);
       count();
-      requireRoom(target.store());
       requireEmpty();
+      Optional<Existing> found = merges ? target.find(name) : Optional.empty();
+      stored = new MergeProgress(topic.state().incarnation());
+      if (found.isPresent()) {
+        inspect(found.get());
+      }
+      requireRoom(target.store());
       try {
-        restore();
+        restore(found);
       } catch (NodeException failure) {
         throw new NodeException(failure.getMessage() + "; " + advice(), failure);
       }
@@ -116,34 +142,85 @@ final class TopicRestore {
 
   private String advice() {
     return isPartlyRestored
-        ? "topic %s is partly restored. Run herald topic delete %s, and then repeat this command"
-            .formatted(name, name)
-        : "topic %s has received no messages, so you can repeat this command".formatted(name);
+        ? "topic %s is partly restored. To continue, repeat this command with --merge and --at=%s"
+            .formatted(name, BackupText.time(point.endedMillis()))
+        : "topic %s has received no messages from the backup, so you can repeat this command"
+            .formatted(name);
   }
 
   private void requireEmpty() throws NodeException {
-    Optional<Existing> found = target.find(name);
+    Optional<Existing> found = merges ? Optional.empty() : target.find(name);
     if (found.isPresent() && found.get().messages() > 0) {
       throw new NodeException(
-          ("topic %s already exists and has %s. Stop its publishers, let its channels finish the"
-                  + " new messages, run herald topic delete %s, and repeat this command. If the"
-                  + " messages are from an interrupted restore, just delete the topic")
-              .formatted(name, TextTable.count(found.get().messages(), "message"), name));
+          ("topic %s already exists and has %s. To keep them and add those of the backup, or to"
+                  + " continue an interrupted restore, add --merge")
+              .formatted(name, TextTable.count(found.get().messages(), "message")));
     }
     Optional<String> conflict =
         found.filter(any -> topic != null).flatMap(it -> RestoreTarget.conflict(it, topic.state()));
     if (conflict.isPresent()) {
       throw new NodeException(
-          ("topic %s already exists and %s, unlike in the backup. Stop its clients, which would"
-                  + " create it again, run herald topic delete %s, and repeat this command")
-              .formatted(name, conflict.get(), name));
+          "topic %s already exists and %s, unlike in the backup. To accept that, add --merge"
+              .formatted(name, conflict.get()));
     }
+  }
+
+  /** Finds out what a merge must not store again, and rejects one that could do harm. */
+  private void inspect(Existing found) throws NodeException {
+    Status status = target.status(name);
+    if (status.incarnation() == 0) {
+      throw new NodeException("--merge needs a newer release on all nodes");
+    } else if (status.incarnation() == topic.state().incarnation()) {
+      throw new NodeException(
+          ("topic %s has not been deleted since this point, so a merge would duplicate its"
+                  + " messages. Choose a time before the deletion with --at, or an older backup")
+              .formatted(name));
+    }
+    stored.read(target, name, found, ownLetters > 0, progress);
+    layout = found;
+    if (stored.earlier().filter(earlier -> !earlier.equals(run())).isPresent()) {
+      throw new NodeException(
+          ("topic %s has messages from an earlier restore, which this one would duplicate. It can"
+                  + " be continued only with --at=%s, the same archive and the same partitions")
+              .formatted(name, BackupText.time(stored.earlier().get().pointMillis())));
+    }
+    isPartlyRestored = stored.earlier().isPresent();
+    requireWithinLimits(found);
+    if (status.trimmed()) {
+      err.printf(
+          "warning: topic %s no longer retains all of its messages. Channels that missed those do"
+              + " not get them, and any that an earlier run restored may be delivered again%n",
+          name);
+    }
+  }
+
+  /** A topic that the restore has filled would drop its new messages, or reject publishes. */
+  private void requireWithinLimits(Existing found) throws NodeException {
+    for (Map.Entry<String, String> limit : target.ownLimits(name, topic.state()).entrySet()) {
+      long size = RestoreTarget.sizeLimit(limit.getKey(), limit.getValue());
+      long needed = remainingBytes();
+      if (size > 0 && needed > 0 && found.reaches(limit.getKey(), size - needed)) {
+        throw new NodeException(
+            "topic %s has %s, but a partition may need %s more; raise or remove that limit"
+                .formatted(name, limit, Human.size(needed)));
+      }
+    }
+  }
+
+  /** An estimate that assumes messages of equal size. */
+  private long remainingBytes() {
+    return Math.round(bytes * (1 - (double) stored.restored() / Math.max(1, messages)));
+  }
+
+  private Run run() {
+    int plan = Objects.hash(messages, layout.tails().keySet(), layout.keyPartitions());
+    return new Run(topic.state().incarnation(), point.endedMillis(), Integer.toUnsignedLong(plan));
   }
 
   private void extract(Extractor backup, ScratchDirectory scratch)
       throws IOException, NodeException {
     Path directory = scratch.newDirectory();
-    backup.extract(Set.of(name.value()), directory);
+    point = backup.extract(Set.of(name.value()), directory);
     topic =
         ExtractedTopic.find(directory, name)
             .orElseThrow(
@@ -156,7 +233,7 @@ final class TopicRestore {
     topic.state().channels().forEach(channel -> names.add(deadLetterTopic(channel).value()));
     if (!names.isEmpty()) {
       Path others = scratch.newDirectory();
-      backup.extract(names, others);
+      var unused = backup.extract(names, others);
       for (ChannelName channel : topic.state().channels()) {
         ExtractedTopic.find(others, deadLetterTopic(channel))
             .filter(found -> found.state().channels().contains(REDRIVE))
@@ -180,13 +257,14 @@ final class TopicRestore {
     for (Part part : Part.values()) {
       for (Optional<ChannelName> channel : channels()) {
         for (int partition : topic.state().spec().indexes()) {
-          missing += topic.read(partition, channel, part, (message, letter) -> count(message));
+          missing += topic.read(partition, channel, part, this::count);
         }
       }
     }
   }
 
-  private void count(Message message) {
+  private void count(Message message, Optional<DeadLetter> letter) {
+    ownLetters += letter.isPresent() ? 1 : 0;
     messages++;
     bytes += message.storedBytes();
     largestBody = Math.max(largestBody, message.body().length);
@@ -202,7 +280,7 @@ final class TopicRestore {
               .formatted(name, largestBody));
     }
     for (Disk disk : store.disks()) {
-      long needed = bytes + Math.min(bytes, disk.logBytes());
+      long needed = remainingBytes() + Math.min(remainingBytes(), disk.logBytes());
       if (disk.availableBytes().filter(available -> available < needed).isPresent()) {
         throw new NodeException(
             "topic %s needs %s on %s, which has %s above its reserve; free some space"
@@ -215,26 +293,64 @@ final class TopicRestore {
     }
   }
 
-  private void restore() throws IOException, NodeException {
-    target.create(name, topic.state());
-    restoreDeadLetters();
-    target.suspendLimits(name);
+  private void restore(Optional<Existing> found) throws IOException, NodeException {
+    if (found.isEmpty()) {
+      target.create(name, topic.state());
+    } else if (stored.earlier().isEmpty()) {
+      new TopicMerge(target, name, topic.state(), err).prepare(found.get(), stored);
+    } else if (stored.restored() == messages - ownLetters && !target.areLimitsSuspended(name)) {
+      return; // an operator may have unpaused the topic since
+    }
+    if (stored.earlier().isEmpty()) { // otherwise they are complete, and may have been redriven
+      restoreDeadLetters();
+    }
+    layout = target.require(name);
+    List<String> limits = new ArrayList<>(RestoreTarget.LIMITS);
+    if (found.isPresent()) {
+      limits.removeAll(target.ownLimits(name, topic.state()).keySet());
+    }
+    target.suspendLimits(name, limits);
     restore(Part.RELEASED); // an earlier pause would withhold these too
     if (topic.state().paused()) {
       target.pause(name, Optional.empty());
+      err.printf("paused topic %s, as in the backup%n", name);
     }
     restore(Part.HELD);
-    target.applyLimits(name, topic.state());
+    target.applyLimits(name, topic.state(), limits);
   }
 
   private void restore(Part part) throws IOException, NodeException {
     for (Optional<ChannelName> channel : channels()) {
       for (int partition : topic.state().spec().indexes()) {
-        var batches = new Batches(name, channel, partition);
-        var unused = topic.read(partition, channel, part, batches::add);
-        batches.flush();
+        Map<Integer, Batches> all = new TreeMap<>();
+        ExtractedTopic.Receiver receiver =
+            (message, letter) -> {
+              all.computeIfAbsent(route(partition, message), to -> new Batches(name, channel, to))
+                  .addOnce(message, letter);
+              if (bufferedBytes > BUFFERED_BYTES_MAX) {
+                flush(all.values());
+              }
+            };
+        var unused = topic.read(partition, channel, part, receiver);
+        flush(all.values());
       }
     }
+  }
+
+  private static void flush(Collection<Batches> all) throws NodeException {
+    for (Batches each : all) {
+      each.flush();
+    }
+  }
+
+  /** A message stays in its partition, unless that is missing or its key now belongs to another. */
+  private int route(int partition, Message message) {
+    boolean hasMoved =
+        !message.key().isEmpty() && layout.keyPartitions() != topic.state().spec().keyPartitions();
+    if (hasMoved && partition != MessageId.OVERFLOW_PARTITION) {
+      return TopicSpec.of(layout.keyPartitions()).partitionOf(message.key());
+    }
+    return layout.tails().containsKey(partition) ? partition : partition % layout.partitions();
   }
 
   /** A dead-letter topic that still exists keeps its settings and channels. */
@@ -258,10 +374,7 @@ final class TopicRestore {
   private void restoreDeadLetters(ChannelName channel, ExtractedTopic source)
       throws IOException, NodeException {
     target.createChannel(source.name(), REDRIVE);
-    Existing found =
-        target
-            .find(source.name())
-            .orElseThrow(() -> new NodeException("topic " + source.name() + " was deleted"));
+    Existing found = target.require(source.name());
     if (found.held() > 0) {
       throw new NodeException(
           "the dead letters in topic %s cannot be compared while it is paused; unpause it"
@@ -295,18 +408,27 @@ final class TopicRestore {
   }
 
   private void report() throws NodeException {
-    err.printf(
-        "restored topic %s with %s, %s and %s%s%n",
-        name,
-        TextTable.count(topic.state().channels().size(), "channel"),
-        TextTable.count(restoredMessages, "unfinished message"),
-        TextTable.count(restoredLetters + existingLetters, "dead letter"),
-        existingLetters == 0 ? "" : " (" + existingLetters + " still existed)");
+    if (stored.earlier().isPresent() && restoredMessages == 0) {
+      err.printf("an earlier run has restored all messages of topic %s; none were added%n", name);
+    } else {
+      reportCounts();
+    }
     if (missing > 0) {
       throw NodeException.incomplete(
           "the backup lacks about %s of topic %s or its dead letters; see herald verify --backup"
               .formatted(TextTable.count(missing, "unfinished message"), name));
     }
+  }
+
+  private void reportCounts() {
+    err.printf(
+        "restored topic %s with %s, %s%s and %s%s%n",
+        name,
+        TextTable.count(topic.state().channels().size(), "channel"),
+        TextTable.count(restoredMessages + existingMessages, "unfinished message"),
+        existingMessages == 0 ? "" : " (" + existingMessages + " from an earlier run)",
+        TextTable.count(restoredLetters + existingLetters, "dead letter"),
+        existingLetters == 0 ? "" : " (" + existingLetters + " still existed)");
   }
 
   /** Collects the messages for one channel and partition, and stores them in their order. */
@@ -317,6 +439,7 @@ final class TopicRestore {
     private final List<Message> batch = new ArrayList<>();
     private boolean areDeadLetters;
     private long batchBytes;
+    private long position; // of the batch's last message, among those for its partition
 
     Batches(TopicName to, Optional<ChannelName> channel, int partition) {
       this.to = to;
@@ -331,24 +454,42 @@ final class TopicRestore {
       areDeadLetters = letter.isPresent();
       batch.add(message);
       batchBytes += message.storedBytes();
+      bufferedBytes += message.storedBytes();
+    }
+
+    /** Like {@link #add}, but skips a message that an earlier run has stored. */
+    void addOnce(Message message, Optional<DeadLetter> letter) throws NodeException {
+      long next = positions.merge(partition, letter.isPresent() ? 0L : 1L, Long::sum);
+      if (letter.map(stored::has).orElse(next <= stored.restoredIn(partition))) {
+        existingMessages++;
+      } else {
+        add(message, letter);
+        position = next;
+      }
     }
 
     void flush() throws NodeException {
       if (batch.isEmpty()) {
         return;
       }
+      Optional<String> label = Optional.empty();
       if (to.equals(name)) {
         isPartlyRestored = true; // also if the outcome is unknown
+        label = Optional.of(run().label(partition, position)).filter(any -> !areDeadLetters);
       }
       var all = new ImportBatch(batch, areDeadLetters ? Layout.DEAD_LETTERS : Layout.FULL);
-      target.append(to, areDeadLetters ? Optional.empty() : channel, partition, all);
+      target.append(to, areDeadLetters ? Optional.empty() : channel, partition, label, all);
       if (to.equals(name)) {
         restoredMessages += batch.size();
-        progress.show(() -> "restored %d of %d messages".formatted(restoredMessages, messages));
+        progress.show(
+            () ->
+                "restored %d of %d messages"
+                    .formatted(restoredMessages + existingMessages, messages));
       } else {
         restoredLetters += batch.size();
       }
       batch.clear();
+      bufferedBytes -= batchBytes;
       batchBytes = 0;
     }
   }

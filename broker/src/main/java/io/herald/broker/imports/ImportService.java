@@ -28,9 +28,11 @@ import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 
 /**
@@ -50,6 +52,11 @@ public final class ImportService {
    * them fill the reserved disk space.
    */
   private static final PublishMetadata PUBLISHER = PublishMetadata.of("import");
+
+  /** Starts the publisher's address of a labeled batch, in which the label replaces the port. */
+  public static final String LABEL_PREFIX = "import:";
+
+  private static final Pattern LABEL = Pattern.compile("[\\w.-]+");
 
   /** What an import needs to know about the node's store. */
   public interface Store {
@@ -96,9 +103,16 @@ public final class ImportService {
    *
    * @param availableBytes what its topic can receive within {@code limit-bytes}; empty if it has no
    *     limit or does not exist
+   * @param incarnation changes each time its topic is created again; 0 if it is unknown
+   * @param trimmed whether retention or a size limit has removed any messages of its topic
    */
-  public record Status(boolean exists, boolean paused, Optional<Long> availableBytes) {
-    private static final Status MISSING = new Status(false, false, Optional.empty());
+  public record Status(
+      boolean exists,
+      boolean paused,
+      Optional<Long> availableBytes,
+      long incarnation,
+      boolean trimmed) {
+    private static final Status MISSING = new Status(false, false, Optional.empty(), 0, false);
   }
 
   private final Broker broker;
@@ -132,23 +146,25 @@ public final class ImportService {
   private CompletionStage<Status> status(Target target, int partition) {
     return broker
         .ask(target.topic, new DescribePartition())
-        .thenApply(all -> status(target, all.as(PartitionDescription.class).get(partition)))
+        .thenApply(all -> status(target, all.as(PartitionDescription.class), partition))
         .exceptionallyCompose(failure -> recover(failure, Reason.TOPIC_NOT_FOUND, Status.MISSING));
   }
 
-  private static Status status(Target target, PartitionDescription partition) {
+  private static Status status(Target target, Map<Integer, PartitionDescription> all, int index) {
+    PartitionDescription partition = all.get(index);
     if (partition == null) {
       throw new BrokerException(Reason.INVALID, "topic " + target.topic + " has no such partition");
     }
     long limit = partition.settings().limitBytes();
     Optional<Long> available =
         Optional.of(Math.max(0, limit - partition.contents().bytes())).filter(any -> limit > 0);
+    boolean trimmed = all.values().stream().anyMatch(PartitionDescription::isTrimmed);
     if (target.channel.isEmpty()) {
-      return new Status(true, partition.isPaused(), available);
+      return new Status(true, partition.isPaused(), available, partition.incarnation(), trimmed);
     }
     return partition.contents().channels().stream()
         .filter(each -> each.channel().equals(target.channel.get()))
-        .map(each -> new Status(true, each.isPaused(), available))
+        .map(each -> new Status(true, each.isPaused(), available, partition.incarnation(), trimmed))
         .findAny()
         .orElse(Status.MISSING);
   }
@@ -199,7 +215,18 @@ public final class ImportService {
   }
 
   public CompletionStage<Published> append(Target target, DedupKey key, ImportBatch batch) {
-    return append(target, PARTITION, key, batch);
+    return append(target, PARTITION, key, PUBLISHER, batch);
+  }
+
+  /**
+   * Stores a batch in a partition. One from a restore shows its key in the publisher's address, so
+   * that a repeated restore can find it for as long as the messages are retained.
+   */
+  public CompletionStage<Published> append(
+      Target target, int partition, String key, ImportBatch batch) {
+    boolean isLabeled = batch.layout() != ImportBatch.Layout.PLAIN && LABEL.matcher(key).matches();
+    PublishMetadata publisher = isLabeled ? PublishMetadata.of(LABEL_PREFIX + key) : PUBLISHER;
+    return append(target, partition, DedupKey.of(key), publisher, batch);
   }
 
   /**
@@ -209,15 +236,15 @@ public final class ImportService {
    * @param partition must exist, and may be the overflow
    * @param key the same for each attempt to store this batch
    */
-  public CompletionStage<Published> append(
-      Target target, int partition, DedupKey key, ImportBatch batch) {
+  private CompletionStage<Published> append(
+      Target target, int partition, DedupKey key, PublishMetadata publisher, ImportBatch batch) {
     boolean areDeadLetters = batch.layout() == ImportBatch.Layout.DEAD_LETTERS;
     if (areDeadLetters) {
       requireDiskSpace(batch);
     }
     // Only a message without a publisher and an audience counts as a dead letter.
     PublishMetadata forAll =
-        (areDeadLetters ? PublishMetadata.UNKNOWN : PUBLISHER).once(key.asAutomatic());
+        (areDeadLetters ? PublishMetadata.UNKNOWN : publisher).once(key.asAutomatic());
     PublishMetadata metadata = target.channel.map(forAll::to).orElse(forAll);
     FramedMessages messages = framed(batch.messages(), metadata);
     return status(target, partition)

@@ -13,6 +13,7 @@ import io.herald.config.TopicSettings.WhenFull;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.partition.Segment;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
@@ -32,8 +33,19 @@ import java.util.stream.LongStream;
  */
 public record DescribePartition() implements PartitionRequest, Retryable {
 
+  /**
+   * A partition and its topic.
+   *
+   * @param incarnation see {@code TopicState.incarnation}; 0 from an older node
+   * @param isTrimmed whether retention or a size limit has removed any of its messages
+   */
   public record PartitionDescription(
-      boolean isPaused, TopicOrder order, AppliedSettings settings, PartitionContents contents)
+      boolean isPaused,
+      TopicOrder order,
+      AppliedSettings settings,
+      PartitionContents contents,
+      long incarnation,
+      boolean isTrimmed)
       implements PartitionResult {}
 
   /**
@@ -268,7 +280,17 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         partition.topic().paused(),
         TopicOrder.of(partition.topic().spec()),
         AppliedSettings.of(partition),
-        contents);
+        contents,
+        partition.id().incarnation(),
+        isTrimmed(partition));
+  }
+
+  /** Segments are numbered from 1, and compacted ones have negative numbers. */
+  private static boolean isTrimmed(PartitionAccess partition) {
+    List<Segment> segments = partition.extent().segments();
+    return !segments.isEmpty()
+        && (segments.get(0).number() != 1
+            || partition.history().firstOffset() > segments.get(0).baseOffset());
   }
 
   private static ChannelLag lag(

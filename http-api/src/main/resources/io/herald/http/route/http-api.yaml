@@ -572,7 +572,7 @@ nsqd:
     query:
       <<: *importTarget
       <<: *importSite
-      once: string A deduplication key of up to 128 characters.
+      once: string A deduplication key of up to 128 characters. With `layout=full`, one of letters, digits, dots, dashes and underscores also appears in the `published_by` of the messages.
       partition?: 0..1024=0 The partition, which must exist; 1024 is the overflow.
       layout?: enum(plain,full,dead_letters)=plain With `full`, messages also have due times, partition keys and headers. `dead_letters` is the same for dead letters that can be redriven. It allows no `channel`, and the caller must be allowed to use the topics that the dead letters name.
     body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. Unless the layout is `plain`, each body is followed by a due time in milliseconds (8 bytes), a partition key and headers as JSON, the last two each after its size (2 bytes). A request has at most 1 MiB plus one message, and 16,384 messages.'}
@@ -1875,6 +1875,8 @@ schemas:
       exists: boolean
       paused: boolean
       available_bytes: int64|null What the topic can receive within its `limit-bytes`; null without a limit.
+      incarnation: int64 Changes each time the topic is created again; 0 if it is unknown.
+      trimmed: boolean Whether retention or a size limit has removed any of the topic's messages.
   RemovalProgress:
     fields:
       remaining_replicas: integer

@@ -64,7 +64,9 @@ class InterruptedImportTest {
       return new Status(
           changes.contains("create " + target),
           changes.contains("pause " + target),
-          Optional.empty());
+          Optional.empty(),
+          0,
+          false);
     }
 
     @Override
