@@ -3,6 +3,7 @@ package io.herald.multijvm.raft;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import akka.Done;
 import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.NodeRuntime;
@@ -39,6 +40,7 @@ final class ContractMember implements RaftListener, RequestFilter {
   final ReplicaSettings settings;
   final List<String> events = new CopyOnWriteArrayList<>();
   final List<Append> appended = new CopyOnWriteArrayList<>();
+  final AtomicInteger sent = new AtomicInteger();
   private final Function<RaftMember, State> others;
   private volatile List<RaftMember> founders = List.of();
   volatile RaftNode node; // null while it is stopped
@@ -46,6 +48,7 @@ final class ContractMember implements RaftListener, RequestFilter {
   volatile State state;
   volatile State durable = new State(LogPosition.NONE, List.of());
   volatile boolean maySend; // so that the case decides who is elected
+  volatile Runnable whileOpening = () -> {};
   volatile boolean mayVote = true;
   volatile Predicate<Append> accepts = any -> true;
   volatile CompletableFuture<Void> catchUpGate = completedFuture(null);
@@ -123,6 +126,7 @@ final class ContractMember implements RaftListener, RequestFilter {
     group = opened;
     state = durable;
     events.add("open while " + opened.state().phase());
+    whileOpening.run();
   }
 
   @Override
@@ -210,6 +214,7 @@ final class ContractMember implements RaftListener, RequestFilter {
     if (!maySend) {
       throw new IOException("silent");
     }
+    sent.incrementAndGet();
   }
 
   @Override

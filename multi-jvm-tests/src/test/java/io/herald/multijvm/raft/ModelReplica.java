@@ -664,7 +664,7 @@ final class ModelReplica implements RaftGroup {
         () ->
             lock.call(
                 () -> {
-                  boolean isStale = // RatisInternals.withoutStaleMembers
+                  boolean isStale = // RatisInternals.withOnlyNewMembers
                       configuration().index() > members.index()
                           && log != null
                           && log.lastEntry().orElse(LogPosition.NONE).term() >= itsTerm;

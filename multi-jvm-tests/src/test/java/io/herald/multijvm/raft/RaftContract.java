@@ -192,6 +192,27 @@ final class RaftContract implements Closeable {
     assertThat(c.count("catch-up")).isEqualTo(2);
   }
 
+  public void aReplicaRestartsWhileItsLeaderAsksItToCatchUp() throws Exception {
+    startThree(STEADY);
+    purgeWhatIsMissingOn(c);
+    sync(b);
+    c.catchUpGate = new CompletableFuture<>();
+    c.accepts = any -> true;
+    until("it is told to catch up", () -> c.count("catch-up") == 1);
+    c.node.remove(GROUP);
+    c.catchUpGate = completedFuture(null);
+    c.whileOpening =
+        () -> {
+          int before = a.sent.get();
+          until("requests have arrived", () -> a.sent.get() > before + 5);
+        };
+    c.node.add(GROUP, List.of());
+    until("it has caught up", () -> c.events.contains("reload"));
+    write(a, 1);
+    sync(c);
+    assertThat(c.count("close")).isOne();
+  }
+
   public void onlyClosedSegmentsArePurged() throws Exception {
     startThree(STEADY);
     write(a, 2);

@@ -63,18 +63,13 @@ final class RatisGroup implements RaftGroup {
   @Override
   public RaftState state() {
     DivisionInfo info = division.getInfo();
-    try {
-      return info.getCurrentRole() == null ? RaftState.LOADING : state(info);
-    } catch (IllegalStateException uninitialized) { // a request can assign a role during the start
-      return RaftState.LOADING;
-    }
+    return info.getCurrentRole() == null ? RaftState.LOADING : state(info);
   }
 
   private RaftState state(DivisionInfo info) {
     RaftState state;
     do {
       long term = info.getCurrentTerm();
-      // Fails until the log is open. Before that, storedTerm() would read from the disk.
       var opened = division.getRaftLog();
       state =
           new RaftState(

@@ -145,6 +145,11 @@ public final class RatisNode implements RaftNode {
   @Override
   public void add(UUID group, List<RaftMember> founders) throws IOException {
     var initial = RaftGroup.valueOf(RaftGroupId.valueOf(group), RaftPeers.peers(founders));
+    transport.whileStarting(initial.getGroupId(), () -> startReplica(initial));
+  }
+
+  private void startReplica(RaftGroup initial) throws IOException {
+    UUID group = initial.getGroupId().getUuid();
     try {
       check(
           server.groupManagement(

@@ -1,5 +1,7 @@
 package io.herald.persistence.replicated.ratis.transport;
 
+import io.herald.persistence.journal.FileTask;
+import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
@@ -88,6 +90,7 @@ public final class RaftTransport
       new IncomingRequests(Timeouts.RAFT_CALL, Timeouts.RAFT_SLOW_CALL);
   // The nodes that are being checked for a crash.
   private final Set<Endpoint> suspects = ConcurrentHashMap.newKeySet();
+  private final Set<RaftGroupId> starting = ConcurrentHashMap.newKeySet();
   private volatile RaftServer server;
 
   /** Creates a transport that is inactive until Ratis starts it. */
@@ -158,6 +161,20 @@ public final class RaftTransport
             checkForCrash(caller);
           }
         });
+  }
+
+  /**
+   * Rejects the requests for a group while a task starts its replica. Ratis accepts a request to
+   * catch up before it has read its term and its log, and then fails to start. Calls for one group
+   * must not overlap.
+   */
+  public void whileStarting(RaftGroupId group, FileTask start) throws IOException {
+    starting.add(group);
+    try {
+      start.run();
+    } finally {
+      starting.remove(group);
+    }
   }
 
   /** If a node's process has died, starts an election in each group that it was leading. */
@@ -475,9 +492,7 @@ public final class RaftTransport
 
   private MessageLite copy(InstallSnapshotRequestProto request) throws IOException {
     Division own = division(request.getServerRequest());
-    InstallSnapshotReplyProto reply =
-        incoming.inOrder(
-            own, () -> server.installSnapshot(RatisInternals.withoutStaleMembers(own, request)));
+    InstallSnapshotReplyProto reply = incoming.catchUp(own, request);
     if (reply.getResult() != InstallSnapshotResult.IN_PROGRESS) {
       RaftFiles.syncConfiguration(own.getRaftStorage().getStorageDir().getRoot().toPath());
     }
@@ -487,7 +502,7 @@ public final class RaftTransport
   private StartLeaderElectionReplyProto stand(StartLeaderElectionRequestProto request)
       throws IOException {
     Division own = division(request.getServerRequest());
-    return incoming.inOrder(own, () -> server.startLeaderElection(request));
+    return incoming.inOrder(own, () -> RatisInternals.forReplica(own).startLeaderElection(request));
   }
 
   private MessageLite readIndex(ReadIndexRequestProto request) throws IOException {
@@ -523,7 +538,11 @@ public final class RaftTransport
     if (!request.getReplyId().equals(server.getId().toByteString())) {
       throw new IOException("this node's disk has been replaced");
     }
-    return server.getDivision(group(request));
+    Division own = server.getDivision(group(request)); // first, or a start could begin in between
+    if (starting.contains(group(request))) {
+      throw new ServerNotReadyException("this node's replica is starting");
+    }
+    return own;
   }
 
   private static RaftGroupId group(RaftRpcRequestProto request) {

@@ -2,6 +2,8 @@ package io.herald.persistence.replicated.ratis.workarounds;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.time.Duration;
@@ -31,7 +33,7 @@ import org.slf4j.LoggerFactory;
  *   <li>A vote is granted, and an entry acknowledged, only once it is durable. Otherwise, if the
  *       leader resends an entry whose write failed, Ratis finds it in its cache and acknowledges
  *       it.
- *   <li>A configuration in the log stays in effect if a request overlaps the log.
+ *   <li>A configuration in the log stays in effect if a request overlaps the log or repeats that configuration.
  * </ul>
  */
 public final class IncomingRequests {
@@ -102,6 +104,16 @@ public final class IncomingRequests {
       }
     }
     return vote;
+  }
+
+  /** Handles a leader's request to catch up from its store. */
+  public InstallSnapshotReplyProto catchUp(Division own, InstallSnapshotRequestProto request)
+      throws IOException {
+    return inOrder(
+        own,
+        () ->
+            RatisInternals.forReplica(own)
+                .installSnapshot(RatisInternals.withOnlyNewMembers(own, request)));
   }
 
   /** Runs a request that depends on the group's Raft log, serialized with its appends and votes. */

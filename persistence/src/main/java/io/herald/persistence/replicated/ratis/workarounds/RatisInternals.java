@@ -1,5 +1,8 @@
 package io.herald.persistence.replicated.ratis.workarounds;
 
+import io.herald.persistence.replicated.raft.DamagedException;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
+import org.apache.ratis.server.protocol.RaftServerProtocol;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
@@ -38,6 +41,14 @@ public final class RatisInternals {
   /** Runs the requests of other members on the calling thread. */
   public static RaftServerAsynchronousProtocol forMembers(Division own) {
     return (RaftServerAsynchronousProtocol) own;
+  }
+
+  /**
+   * Runs requests on this run of a replica. The Ratis server would look the group up again, and may
+   * find a successor that is still starting.
+   */
+  public static RaftServerProtocol forReplica(Division own) {
+    return (RaftServerProtocol) own;
   }
 
   /**
@@ -93,23 +104,47 @@ public final class RatisInternals {
             .setLeaderTerm(term)
             .setNotification(
                 NotificationProto.newBuilder().setFirstAvailableTermIndex(next.toProto()));
-    var unused = own.getRaftServer().installSnapshot(request.build());
+    var unused = forReplica(own).installSnapshot(request.build());
+  }
+
+  /** Removes the configuration from a request to catch up, unless the replica needs it. */
+  static InstallSnapshotRequestProto withOnlyNewMembers(
+      Division own, InstallSnapshotRequestProto request) throws IOException {
+    return request.hasLastRaftConfigurationLogEntryProto()
+            && (hasLaterMembers(own, request)
+                || hasStored(own, request.getLastRaftConfigurationLogEntryProto()))
+        ? request.toBuilder().clearLastRaftConfigurationLogEntryProto().build()
+        : request;
   }
 
   /**
-   * Removes the configuration from a request to catch up if a later one has overtaken it. Ratis
-   * would return to the old members, and the leader never sends the later entry again.
+   * Whether a later configuration has overtaken a request. Ratis would return to the old members,
+   * and the leader never sends the later entry again.
    */
-  public static InstallSnapshotRequestProto withoutStaleMembers(
-      Division own, InstallSnapshotRequestProto request) {
+  private static boolean hasLaterMembers(Division own, InstallSnapshotRequestProto request) {
     long index = own.getRaftConf().getLogEntryIndex();
     if (index <= request.getLastRaftConfigurationLogEntryProto().getIndex()) {
-      return request;
+      return false;
     }
     TermIndex last = own.getRaftLog().getLastEntryTermIndex();
-    return last != null && last.getTerm() >= request.getLeaderTerm()
-        ? request.toBuilder().clearLastRaftConfigurationLogEntryProto().build()
-        : request;
+    return last != null && last.getTerm() >= request.getLeaderTerm();
+  }
+
+  /**
+   * Whether a configuration is in effect and on disk. Ratis would drop it and adopt it again. A
+   * restarted replica has no members in between, and closes if its election timeout ends then.
+   */
+  private static boolean hasStored(Division own, LogEntryProto configuration) throws IOException {
+    RaftConfiguration sent = LogProtoUtils.toRaftConfiguration(configuration);
+    try {
+      return sent.equals(own.getRaftConf())
+          && RaftFiles.configuration(own.getRaftStorage().getStorageDir().getRoot().toPath())
+              .map(LogProtoUtils::toRaftConfiguration)
+              .filter(sent::equals)
+              .isPresent();
+    } catch (DamagedException unreadable) { // Ratis replaces the file
+      return false;
+    }
   }
 
   /**

@@ -36,7 +36,7 @@ final class VoteHandler {
   static RequestVoteReplyProto answer(Division own, RequestVoteRequestProto request)
       throws IOException {
     TermIndex last = lastEntry(own);
-    var ratis = (RaftServerProtocol) own;
+    RaftServerProtocol ratis = RatisInternals.forReplica(own);
     boolean isNewTerm = request.getCandidateTerm() > own.getInfo().getCurrentTerm();
     if (last == null || own.getInfo().isLeader() || !(isNewTerm || request.getPreVote())) {
       return ratis.requestVote(request);

@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import org.apache.ratis.server.RaftConfiguration;
 import io.herald.cluster.runtime.BusyTime;
 import io.herald.persistence.journal.DiskTimer;
 import io.herald.testkit.Await;
@@ -184,6 +185,36 @@ class StockRatisTest {
     assertThatThrownBy(() -> server.requestVote(vote("a")))
         .isInstanceOf(ServerNotReadyException.class);
     assertThat(VoteHandler.answer(own, vote("a")).getServerReply().getSuccess()).isTrue();
+  }
+
+  @Test
+  void aRequestToCatchUpDropsTheConfigurationThatItRepeats() throws Exception {
+    Division own = start(NEVER);
+    var members =
+        RaftConfigurationProto.newBuilder()
+            .addAllPeers(ProtoUtils.toRaftPeerProtos(peers("self", "a", "b")));
+    var first = TermIndex.valueOf(1, 8).toProto();
+    var request =
+        InstallSnapshotRequestProto.newBuilder()
+            .setServerRequest(from("a"))
+            .setLeaderTerm(1)
+            .setNotification(NotificationProto.newBuilder().setFirstAvailableTermIndex(first))
+            .setLastRaftConfigurationLogEntryProto(
+                LogEntryProto.newBuilder().setIndex(3).setConfigurationEntry(members))
+            .build();
+    var incoming = new IncomingRequests(Duration.ofMinutes(1), Duration.ofMinutes(1));
+    var unused = incoming.catchUp(own, request);
+    RaftConfiguration adopted = own.getRaftConf();
+    assertThat(adopted.getCurrentPeers()).hasSize(3);
+
+    unused = incoming.catchUp(own, request);
+    assertThat(own.getRaftConf()).isSameAs(adopted);
+    unused = server.installSnapshot(request);
+    assertThat(own.getRaftConf()).isEqualTo(adopted).isNotSameAs(adopted);
+
+    Files.delete(groupDirectory().resolve("current/raft-meta.conf"));
+    unused = incoming.catchUp(own, request);
+    assertThat(RaftFiles.configuration(groupDirectory())).as("it is still stored").isPresent();
   }
 
   @Test
