@@ -12,6 +12,7 @@ import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.RaftListener;
 import io.herald.persistence.replicated.raft.RaftLog;
 import io.herald.persistence.replicated.raft.RaftState.Configuration;
@@ -539,7 +540,7 @@ final class ModelLog implements RaftLog {
 
   void checkOpen() throws IOException {
     if (!isOpen) {
-      throw new IOException("the Raft log in " + current + " is closed");
+      throw new NotRunningException("the Raft log in " + current + " is closed");
     }
   }
 

@@ -8,6 +8,7 @@ import io.herald.common.file.FileStatus;
 import io.herald.config.Endpoint;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.PeerCalls;
 import io.herald.persistence.replicated.raft.RaftBudget;
 import io.herald.persistence.replicated.raft.RaftListener;
@@ -116,7 +117,7 @@ final class ModelNode implements RaftNode, PeerCalls {
   @Override
   public void add(UUID group, List<RaftMember> founders) throws IOException {
     if (service == null || has(group)) {
-      throw new IOException("Raft has stopped, or already runs " + group);
+      throw new NotRunningException("Raft has stopped, or already runs " + group);
     }
     open(group, founders, RaftBudget.shareBeside(replicas.size()));
   }

@@ -14,6 +14,7 @@ import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.config.Endpoint;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.PeerCalls;
 import io.herald.persistence.replicated.raft.PeerCalls.Kind;
 import io.herald.persistence.replicated.raft.RaftGroup.Follower;
@@ -110,7 +111,9 @@ final class RaftContract implements Closeable {
     assertThat(a.raft().phase()).isEqualTo(Phase.CLOSED);
     assertThat(a.node.has(GROUP)).isTrue();
     a.node.remove(GROUP);
-    assertThatThrownBy(() -> a.group.log().nextIndex()).isInstanceOf(IOException.class);
+    assertThatThrownBy(() -> a.group.log().nextIndex()).isInstanceOf(NotRunningException.class);
+    a.node.stop();
+    assertThatThrownBy(() -> a.node.add(GROUP, List.of())).isInstanceOf(NotRunningException.class);
   }
 
   /** Ratis does not ask the followers again about a commit index that they have confirmed. */

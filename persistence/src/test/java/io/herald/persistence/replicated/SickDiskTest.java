@@ -2,10 +2,15 @@ package io.herald.persistence.replicated;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
+import io.herald.cluster.membership.ReplicaSummary;
+import io.herald.persistence.replicated.disk.ReplicaRestarter;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeHealth.Condition;
+import io.herald.persistence.replicated.ratis.RatisDivisions;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.LiveFiles;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -13,9 +18,11 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
 import org.apache.ratis.util.CodeInjectionForTesting;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -30,7 +37,18 @@ class SickDiskTest extends ThreeMachines {
   /** The disk IDs of the machines that reject a leadership transfer. */
   private static final Set<String> UNWILLING = ConcurrentHashMap.newKeySet();
 
+  /** By disk ID, the remaining starts of a replica that fail for a reason other than the disk. */
+  private static final Map<String, Semaphore> FAILING_STARTS = new ConcurrentHashMap<>();
+
   static {
+    CodeInjectionForTesting.put(
+        "RaftServerImpl.startComplete",
+        (starting, nobody, arguments) -> {
+          if (FAILING_STARTS.getOrDefault(starting.toString(), new Semaphore(0)).tryAcquire()) {
+            throw new IllegalStateException("a bug on " + starting);
+          }
+          return true;
+        });
     CodeInjectionForTesting.put(
         "RaftServerImpl.startLeaderElection",
         (receiver, leader, arguments) -> {
@@ -216,6 +234,33 @@ class SickDiskTest extends ThreeMachines {
     delete(obstacle.toString());
     awaitEvents(machines[1], "first", "second");
     storeOn(1, ID, 3, "third");
+  }
+
+  @Test
+  void aReplicaThatFailsWithoutAnIoErrorRestartsAndDoesNotBlameTheDisk() throws Exception {
+    storeOn(0, ID, 1, "first");
+    var failures = new Semaphore(2);
+    FAILING_STARTS.put(disk(1), failures);
+    try (var log = CapturedLog.of(ReplicaRestarter.class)) {
+      RatisDivisions.any(machines[1].raft()).close();
+      Await.until(
+          "it has failed twice",
+          () -> {
+            assertThat(machines[1].replicas().health().condition())
+                .isNotEqualTo(Condition.DISK_FAILING);
+            return failures.availablePermits() == 0;
+          });
+      String bug = "a bug on " + disk(1);
+      assertThat(log.lines())
+          .filteredOn(line -> line.contains(bug))
+          .singleElement(STRING)
+          .contains("restarting it from its files")
+          .doesNotContain("disk");
+    }
+    Await.until(
+        "all of its replicas run",
+        () -> machines[1].replicas().replicaStatuses().stream().allMatch(ReplicaSummary::inSync));
+    storeOn(1, ID, 2, "second");
   }
 
   @Test

@@ -6,7 +6,6 @@ import io.herald.common.retry.LogLimit;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
-import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.replicated.membership.DiskStatus;
 import io.herald.persistence.replicated.membership.KeySpace;
 import io.herald.persistence.replicated.membership.NodeStatus;
@@ -127,14 +126,14 @@ public final class DiskMonitor implements PeerDisks {
     return groups.stream().flatMap(group -> group.machine().stream()).toList();
   }
 
+  /** Leaves out the replicas whose Raft log is not open yet. */
+  private List<ReplicaStateMachine> loaded() {
+    return machines().stream().filter(machine -> machine.replica().isLoaded()).toList();
+  }
+
   /** The disk error with which the last repair or sync has failed; empty if both succeeded. */
   public Optional<String> failure() {
     return repairError.or(() -> syncError);
-  }
-
-  /** Describes the root cause of an error, because Raft wraps disk errors. */
-  static String describe(Throwable error) {
-    return error.getCause() == null ? FileErrors.describe(error) : describe(error.getCause());
   }
 
   /** Whether topics are failing over because this disk is full. The node keeps replicating. */
@@ -330,15 +329,20 @@ public final class DiskMonitor implements PeerDisks {
   /** Fsyncs the store so that the Raft log need not be replayed and can be purged. */
   public void makeDurable() {
     Optional<String> error = Optional.empty();
-    for (ReplicaStateMachine machine : machines()) {
+    for (ReplicaStateMachine machine : loaded()) {
       try {
         machine.checkpoints().makeDurable();
         machine.purger().purgeIfLong();
         machine.purger().eraseDeleted();
       } catch (IOException | RuntimeException e) {
         if (machines().contains(machine)) { // otherwise its replica has just been deleted
-          error = e instanceof IOException ? Optional.of(describe(e)) : error;
-          LOG.warn("Cannot sync the store to disk; retrying: {}", e.toString());
+          Failure failure = Failure.of(e);
+          error = failure.isDiskError() ? failure.diskError() : error;
+          LOG.warn(
+              failure.isDiskError()
+                  ? "Cannot sync the store to disk; retrying: {}"
+                  : "Cannot checkpoint a Raft log or purge it; retrying: {}",
+              failure.text());
         }
       }
     }
@@ -347,7 +351,7 @@ public final class DiskMonitor implements PeerDisks {
 
   /** Purges the Raft logs that a leader on this node has found unreadable. */
   public void purgeUnreadableLogs() {
-    for (ReplicaStateMachine machine : machines()) {
+    for (ReplicaStateMachine machine : loaded()) {
       try {
         machine.purgeIfUnreadable();
       } catch (IOException | RuntimeException e) {
@@ -368,23 +372,30 @@ public final class DiskMonitor implements PeerDisks {
     }
     Optional<String> error = Optional.empty();
     for (LocalReplica group : groups) {
-      try {
-        boolean isKnown =
-            !group.members().isEmpty(); // an unknown member could have a better replica
-        if (isKnown && group.machine().isPresent()) {
-          group.machine().get().repair().run(group.others());
-        }
-      } catch (IOException e) {
-        error = Optional.of(describe(e));
-        if (failureLog.allows(NodeClock.monotonicNanos())) {
-          LOG.warn(
-              "Cannot repair this node's replica because its disk is failing ({}); retrying",
-              error.get());
-        }
-      } catch (RuntimeException e) {
-        LOG.debug("Cannot repair Raft group {} yet", group.number(), e);
-      }
+      Optional<String> diskError = repair(group);
+      error = diskError.isPresent() ? diskError : error;
+    }
+    if (error.isPresent() && failureLog.allows(NodeClock.monotonicNanos())) {
+      LOG.warn(
+          "Cannot repair this node's replica because its disk is failing ({}); retrying",
+          error.get());
     }
     repairError = error;
+  }
+
+  /** Returns the disk error that has prevented the repair; empty if there is none. */
+  private static Optional<String> repair(LocalReplica group) {
+    Optional<ReplicaStateMachine> machine = group.machine().filter(own -> own.replica().isLoaded());
+    try {
+      boolean isKnown = !group.members().isEmpty(); // an unknown member could have a better replica
+      if (isKnown && machine.isPresent()) {
+        machine.get().repair().run(group.others());
+      }
+      return Optional.empty();
+    } catch (IOException | RuntimeException e) {
+      LOG.debug("Cannot repair Raft group {} yet", group.number(), e);
+      // The cause of an unchecked exception may be another node's error.
+      return e instanceof IOException ? Failure.of(e).diskError() : Optional.empty();
+    }
   }
 }

@@ -31,10 +31,11 @@ public final class ReplicaRestarter {
 
   private final RaftLogFiles raftFiles;
   private final Map<LocalReplica, Restarts> restarts = new ConcurrentHashMap<>();
-  private final LogLimit failureLog = new LogLimit(Duration.ofMinutes(1));
+  private final LogLimit diskErrorLog = new LogLimit(Duration.ofMinutes(1));
+  private final LogLimit otherErrorLog = new LogLimit(Duration.ofMinutes(1));
 
   private static final class Restarts {
-    volatile Optional<String> error = Optional.empty(); // the latest disk error
+    volatile Optional<String> error = Optional.empty(); // set if the last failure was a disk error
     long syncedIndex;
     int attempts;
     long nextNanos = NodeClock.monotonicNanos();
@@ -75,7 +76,14 @@ public final class ReplicaRestarter {
       state.attempts = 0;
     }
     state.error = Optional.empty();
-    replica.diskError().ifPresent(error -> onError(replica, state, error));
+    replica
+        .writeFailure()
+        .ifPresentOrElse(
+            error -> onError(replica, state, error),
+            () ->
+                LOG.info(
+                    "Raft has closed this node's replica of group {}; restarting it from its files",
+                    replica.number()));
     state.syncedIndex = replica.suspend();
   }
 
@@ -96,14 +104,22 @@ public final class ReplicaRestarter {
   }
 
   private void onError(LocalReplica replica, Restarts state, Throwable error) {
-    state.error = Optional.of(DiskMonitor.describe(error));
-    if (failureLog.allows(NodeClock.monotonicNanos())) {
+    Failure failure = Failure.of(error);
+    state.error = failure.diskError();
+    LOG.debug("This node's replica of Raft group {} has failed", replica.number(), error);
+    if (failure.isDiskError() && diskErrorLog.allows(NodeClock.monotonicNanos())) {
       LOG.warn(
           "This node's replica of Raft group {} has stopped after a disk error ({}). It restarts"
               + " from its files as soon as the disk works. If this continues, free up space or"
               + " replace the disk",
           replica.number(),
-          state.error.orElseThrow());
+          failure.text());
+    } else if (!failure.isDiskError() && otherErrorLog.allows(NodeClock.monotonicNanos())) {
+      LOG.warn(
+          "This node's replica of Raft group {} has stopped ({}); restarting it from its files."
+              + " If this continues, restart the node and keep its data directory",
+          replica.number(),
+          failure.text());
     }
   }
 }

@@ -35,7 +35,8 @@ public interface RaftNode extends Closeable {
   boolean has(UUID group);
 
   /**
-   * Starts a replica from its directory, which is created if necessary. The requests of other members fail until it has started. Calls for one group must not overlap.
+   * Starts a replica from its directory, which is created if necessary. The requests of other
+   * members fail until it has started. Calls for one group must not overlap.
    *
    * @param founders the group's initial members, or an empty list to restart a replica or to join
    *     an existing group. A joining replica receives entries, but is no candidate until the

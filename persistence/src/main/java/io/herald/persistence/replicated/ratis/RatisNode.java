@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.ratis;
 
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.PeerCalls;
 import io.herald.persistence.replicated.raft.RaftBudget;
 import io.herald.persistence.replicated.raft.RaftListener;
@@ -27,6 +28,8 @@ import org.apache.ratis.protocol.RaftClientReply;
 import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.exceptions.AlreadyClosedException;
+import org.apache.ratis.protocol.exceptions.AlreadyExistsException;
 import org.apache.ratis.rpc.CallId;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerConfigKeys;
@@ -155,6 +158,8 @@ public final class RatisNode implements RaftNode {
           server.groupManagement(
               GroupManagementRequest.newAdd(
                   ClientId.randomId(), server.getId(), 0, initial, false)));
+    } catch (AlreadyClosedException | AlreadyExistsException rejected) {
+      throw new NotRunningException(rejected.getMessage());
     } catch (IOException | RuntimeException failure) {
       RatisStateMachine unstarted = has(group) ? null : machines.remove(group);
       if (unstarted != null) {

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.ratis;
 
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.RaftLog;
 import io.herald.persistence.replicated.ratis.transport.RaftPeers;
 import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
@@ -8,6 +9,7 @@ import java.io.IOException;
 import java.util.Optional;
 import java.util.stream.LongStream;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
+import org.apache.ratis.protocol.exceptions.GroupMismatchException;
 import org.apache.ratis.server.RaftServer.Division;
 import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
@@ -16,9 +18,14 @@ import org.apache.ratis.server.raftlog.RaftLogIOException;
 record RatisReplicaLog(Division division, RaftFiles files) implements RaftLog {
   /** Fails after the replica has been removed from the server. */
   private org.apache.ratis.server.raftlog.RaftLog log() throws IOException {
-    if (!division.equals(
-        division.getRaftServer().getDivision(division.getMemberId().getGroupId()))) {
-      throw new IOException("the replica has restarted");
+    Division current;
+    try {
+      current = division.getRaftServer().getDivision(division.getMemberId().getGroupId());
+    } catch (GroupMismatchException removed) {
+      throw new NotRunningException("the replica has stopped");
+    }
+    if (!division.equals(current)) {
+      throw new NotRunningException("the replica has restarted");
     }
     return division.getRaftLog();
   }

@@ -78,7 +78,7 @@ public final class LocalReplica {
   private volatile boolean isLeaving; // stays set until leave() has succeeded
   private long formerBytes; // bytes applied by earlier state machines; guarded by this
   private long updatedNanos = NodeClock.monotonicNanos(); // the last successful update or warning
-  private OptionalLong unsavedTerm = OptionalLong.empty(); // at the last call of diskError()
+  private OptionalLong unsavedTerm = OptionalLong.empty(); // at the last call of writeFailure()
   private long unsavedSinceNanos;
   private long askedNanos = NodeClock.monotonicNanos() - ASK_AGAIN_NANOS;
 
@@ -206,7 +206,7 @@ public final class LocalReplica {
     if (hasWithdrawn || machine.isEmpty() || !isJoined()) {
       return false;
     }
-    return diskError().isPresent()
+    return writeFailure().isPresent()
         || machine
             .filter(own -> own.replica().state().phase() == RaftState.Phase.CLOSED)
             .isPresent();
@@ -217,7 +217,7 @@ public final class LocalReplica {
    * does not report a failure to store its term, after which a candidate never asks for votes
    * again. A term that stays unsaved therefore counts as an error. Not thread-safe.
    */
-  public Optional<Throwable> diskError() {
+  public Optional<Throwable> writeFailure() {
     OptionalLong term = group.unsavedTerm();
     if (term.isEmpty() || !term.equals(unsavedTerm)) {
       unsavedTerm = term;

@@ -3,6 +3,7 @@ package io.herald.persistence.replicated.replica;
 import io.herald.persistence.journal.EmbeddedStore;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.replicated.membership.ReplicaStatus;
+import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.RaftGroup;
 import io.herald.persistence.replicated.raft.RaftLog;
 import io.herald.persistence.replicated.raft.RaftState;
@@ -69,6 +70,11 @@ public final class RunningReplica {
 
   RaftState state() {
     return opened().map(RaftGroup::state).orElse(RaftState.LOADING);
+  }
+
+  /** Whether Raft has read the replica's log. Does not block. */
+  public boolean isLoaded() {
+    return state().phase() != RaftState.Phase.LOADING;
   }
 
   RaftLog log() {
@@ -155,7 +161,7 @@ public final class RunningReplica {
 
   void checkIsOpen() throws IOException {
     if (isClosed) {
-      throw new IOException("Raft group " + group.number() + " has stopped on this node");
+      throw new NotRunningException("Raft group " + group.number() + " has stopped on this node");
     }
   }
 

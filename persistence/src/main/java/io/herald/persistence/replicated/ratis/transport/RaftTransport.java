@@ -1,10 +1,9 @@
 package io.herald.persistence.replicated.ratis.transport;
 
-import io.herald.persistence.journal.FileTask;
-import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.file.IoCallable;
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LogPosition;
 import io.herald.persistence.replicated.raft.PeerCalls;
@@ -51,6 +50,7 @@ import org.apache.ratis.protocol.RaftGroupMemberId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.protocol.SetConfigurationRequest;
+import org.apache.ratis.protocol.exceptions.ServerNotReadyException;
 import org.apache.ratis.rpc.RpcFactory;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;

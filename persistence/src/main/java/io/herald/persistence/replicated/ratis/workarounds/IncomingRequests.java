@@ -2,8 +2,6 @@ package io.herald.persistence.replicated.ratis.workarounds;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
-import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import io.herald.common.file.IoCallable;
 import java.io.IOException;
 import java.time.Duration;
@@ -15,6 +13,8 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteReplyProto;
 import org.apache.ratis.proto.RaftProtos.RequestVoteRequestProto;
 import org.apache.ratis.server.RaftServer.Division;
@@ -33,7 +33,8 @@ import org.slf4j.LoggerFactory;
  *   <li>A vote is granted, and an entry acknowledged, only once it is durable. Otherwise, if the
  *       leader resends an entry whose write failed, Ratis finds it in its cache and acknowledges
  *       it.
- *   <li>A configuration in the log stays in effect if a request overlaps the log or repeats that configuration.
+ *   <li>A configuration in the log stays in effect if a request overlaps the log or repeats that
+ *       configuration.
  * </ul>
  */
 public final class IncomingRequests {

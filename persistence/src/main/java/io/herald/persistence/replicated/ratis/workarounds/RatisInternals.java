@@ -1,8 +1,6 @@
 package io.herald.persistence.replicated.ratis.workarounds;
 
 import io.herald.persistence.replicated.raft.DamagedException;
-import org.apache.ratis.server.raftlog.LogProtoUtils;
-import org.apache.ratis.server.protocol.RaftServerProtocol;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
@@ -23,7 +21,9 @@ import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer.Division;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.protocol.RaftServerAsynchronousProtocol;
+import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.apache.ratis.server.protocol.TermIndex;
+import org.apache.ratis.server.raftlog.LogProtoUtils;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.util.AwaitToRun;
 
