@@ -43,7 +43,7 @@ class SickDiskTest extends ThreeMachines {
   static {
     CodeInjectionForTesting.put(
         "RaftServerImpl.startComplete",
-        (starting, nobody, arguments) -> {
+        (starting, sender, arguments) -> {
           if (FAILING_STARTS.getOrDefault(starting.toString(), new Semaphore(0)).tryAcquire()) {
             throw new IllegalStateException("a bug on " + starting);
           }

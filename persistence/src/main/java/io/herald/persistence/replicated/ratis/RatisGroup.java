@@ -63,7 +63,11 @@ final class RatisGroup implements RaftGroup {
   @Override
   public RaftState state() {
     DivisionInfo info = division.getInfo();
-    return info.getCurrentRole() == null ? RaftState.LOADING : state(info);
+    try {
+      return info.getCurrentRole() == null ? RaftState.LOADING : state(info);
+    } catch (IllegalStateException uninitialized) { // Ratis assigns a role before it has started
+      return RaftState.LOADING;
+    }
   }
 
   private RaftState state(DivisionInfo info) {
