@@ -137,9 +137,7 @@ final class JoinTask {
 
   /** Bootstraps or finds this node's cluster. Returns a reason if the node must not start. */
   private Optional<String> enter() throws IOException {
-    if (!startup.mayJoin()) {
-      return Optional.empty();
-    }
+    boolean mayJoin = startup.mayJoin();
     Map<Endpoint, NodeStatus> answers = reporter.askSeeds();
     Admission.Entry entry =
         Admission.enter(reporter.ownStatus(), !store.ids().isEmpty(), settings.seeds(), answers);
@@ -149,6 +147,12 @@ final class JoinTask {
 
     boolean mayBootstrap =
         startup.mayBootstrap(isNew, settings.seeds(), NodeClock.monotonicNanos());
+    if (!mayJoin) { // the wait before a bootstrap overlaps the check of the settings
+      if (mayBootstrap) {
+        startup.obstacle("Comparing the settings with those of the other nodes");
+      }
+      return Optional.empty();
+    }
     if (entry.cluster().isEmpty() || (isNew && !mayBootstrap)) {
       Optional<String> id =
           answers.values().stream()
@@ -162,18 +166,20 @@ final class JoinTask {
       return entry.isFatal() ? Optional.of(entry.reason()) : Optional.empty();
     }
     identity.update(own -> own.in(entry.cluster().get()).learning(answers.values()));
-    restored.ifPresent(
-        from ->
-            LOG.info(
-                identity.current().bootstraps()
-                    ? "This node bootstraps cluster {} with the data of backup point {}"
-                    : "Cluster {} has already started from backup point {}; this node joins it,"
-                        + " and continues with the cluster's current data",
-                entry.cluster().get().id(),
-                from.point()));
+    restored.ifPresent(from -> logRestored(entry.cluster().get(), from));
     var unused = statuses.fetch(answers.keySet());
     statuses.announce();
     return Optional.empty();
+  }
+
+  private void logRestored(Cluster cluster, Restored from) {
+    LOG.info(
+        identity.current().bootstraps()
+            ? "This node bootstraps cluster {} with the data of backup point {}"
+            : "Cluster {} has already started from backup point {}; this node joins it,"
+                + " and continues with the cluster's current data",
+        cluster.id(),
+        from.point());
   }
 
   /** Records what this node's startup is waiting for. Returns a reason if it must not start. */

@@ -326,6 +326,9 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
     private void onStatus(Optional<NodeStatus> status) {
       status.ifPresent(archives::onStatus);
       leadership.onRaftEvent();
+      if (startup.isJoining() && controller.isActive() && identity.map().nodes().isEmpty()) {
+        controlling.executeUnlessShutDown(controller::round); // all nodes wait to be registered
+      }
     }
 
     void startTasks() {

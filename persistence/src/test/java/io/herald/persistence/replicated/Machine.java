@@ -58,6 +58,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
     long logBytes = LOG_BYTES;
     Duration cooldown = Duration.ZERO;
     boolean rejoins;
+    boolean mayJoin = true;
 
     /** The store stalls while this holds, until {@link FaultyStorage#resume}. */
     BooleanSupplier stalls = () -> false;
@@ -95,7 +96,9 @@ final class Machine implements AutoCloseable, Leadership.Listener {
       throw rejected;
     }
     machine.leadership().listen(machine);
-    machine.replicas.allowJoining();
+    if (options.mayJoin) {
+      machine.replicas.allowJoining();
+    }
     return machine;
   }
 
