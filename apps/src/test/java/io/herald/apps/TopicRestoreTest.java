@@ -487,6 +487,128 @@ class TopicRestoreTest {
     assertThat(merge(0, "t")).contains("no longer retains all of its messages");
   }
 
+  @Test
+  void attemptsAndPublishTimesSurviveARestartAndASecondRestore() throws Exception {
+    create("u", "work", "idle");
+    node.post("/channel/config?topic=u&channel=work&max-attempts=3");
+    node.publish("u", "failing");
+    requeue("u", "work", Duration.ZERO, Duration.ZERO);
+    node.publish("u", "unread");
+    JsonNode before = peek("u", "idle", "ready").get(0);
+    for (int round = 0; round < 2; round++) {
+      backUpAndDelete("u");
+      restore(0, "u");
+    }
+    node.restart();
+
+    JsonNode after = peek("u", "work", "ready").get(0);
+    assertThat(bodies("u", "work", "ready")).containsExactly("failing", "unread");
+    assertThat(after.path("attempts").asInt()).isEqualTo(2);
+    assertThat(after.get("published_at")).isEqualTo(before.get("published_at"));
+    Instant published = Instant.parse(before.path("published_at").asText());
+    long restored =
+        Duration.between(published, Instant.parse(after.path("restored_at").asText())).toMillis();
+    assertThat(channel("u", "idle").path("oldest_unfinished_age_ms").asLong())
+        .isGreaterThan(restored);
+    try (NsqConnection consumer = node.consumer("u", "work", 2)) {
+      Map<String, Integer> attempts = new TreeMap<>();
+      while (attempts.size() < 2) { // a last attempt is made alone
+        ReceivedMessage each = next(consumer);
+        attempts.put(each.text(), each.attempt());
+        if (each.text().equals("failing")) {
+          consumer.req(each.id(), Duration.ZERO);
+        } else {
+          consumer.fin(each.id());
+        }
+      }
+      assertThat(attempts).isEqualTo(Map.of("failing", 3, "unread", 1));
+      awaitLag("u", "work", 0);
+    }
+    JsonNode letter = peek("u", "work", "dead").get(0);
+    assertThat(letter.path("attempts").asInt()).isEqualTo(3);
+    assertThat(letter.get("timestamp")).isEqualTo(before.get("timestamp"));
+    try (NsqConnection consumer = node.consumer("u", "idle", 2)) {
+      assertThat(take(consumer, 2)).map(ReceivedMessage::attempt).containsOnly(1);
+    }
+    node.counts("u", "work");
+  }
+
+  @Test
+  void aRequeuedMessageKeepsItsDelayAndItsAttempts() throws Exception {
+    create("v", "work");
+    node.publish("v", "delayed");
+    requeue("v", "work", Duration.ZERO, DELAY);
+    backUpAndDelete("v");
+    restore(0, "v");
+    node.publish("v", "next");
+    try (NsqConnection consumer = node.consumer("v", "work", 2)) {
+      assertThat(next(consumer).text()).isEqualTo("next");
+    }
+    node.restart();
+
+    assertThat(peek("v", "work", "deferred"))
+        .map(it -> it.path("attempts").asInt())
+        .containsExactly(2);
+  }
+
+  @Test
+  void aMessageKeepsItsAttemptsBehindAnotherWithItsKeyAndThenBlocksItAgain() throws Exception {
+    create("w", "work");
+    node.post(
+        "/channel/config?topic=w&channel=work&order-by=key&order-on-failure=block&max-attempts=2");
+    node.publish("w&key=k", "blocked");
+    node.publish("w&key=k", "behind");
+    requeue("w", "work", Duration.ZERO, Duration.ZERO);
+    backUpAndDelete("w");
+    node.publish("w&key=k", "new");
+    merge(0, "w");
+
+    try (NsqConnection consumer = node.consumer("w", "work", 3)) {
+      ReceivedMessage first = next(consumer);
+      assertThat(first.text()).isEqualTo("new");
+      Await.until("two wait", () -> peek("w", "work", "waiting_for_key"), it -> it.size() == 2);
+      consumer.fin(first.id());
+      Await.until("it blocks", () -> bodies("w", "work", "blocked"), List.of("blocked")::equals);
+      node.post("/channel/unblock?topic=w&channel=work&action=retry");
+      ReceivedMessage retried = next(consumer);
+      assertThat(retried.text() + retried.attempt()).isEqualTo("blocked1");
+      consumer.fin(retried.id());
+      assertThat(next(consumer).text()).isEqualTo("behind");
+    }
+  }
+
+  @Test
+  void theTtlOfARestoredMessageBeganWhenItWasPublished() throws Exception {
+    create("x", "work");
+    node.publish("x", "old");
+    backUpAndDelete("x");
+    Instant deleted = Instant.now();
+    Await.until("it is old", Instant::now, deleted.plusSeconds(3)::isBefore);
+    create("x", "work");
+    restore(0, "x");
+
+    assertThat(node.post(409, "/topic/config?topic=x&ttl=3s").toString())
+        .contains("may discard up to 1");
+    node.post("/topic/config?topic=x&ttl=3s&confirm=true");
+    node.publish("x", "new");
+
+    try (NsqConnection consumer = node.consumer("x", "work", 1)) {
+      assertThat(next(consumer).text()).isEqualTo("new");
+    }
+  }
+
+  /** Requeues the channel's first message once for each delay. */
+  private static void requeue(String topic, String channel, Duration... delays) throws Exception {
+    try (NsqConnection consumer = node.consumer(topic, channel, 1)) {
+      for (int n = 1; n <= delays.length; n++) {
+        ReceivedMessage message = next(consumer);
+        consumer.rdy(n == delays.length ? 0 : 1);
+        consumer.req(message.id(), delays[n - 1]);
+      }
+      awaitChannel(topic, channel, it -> it.path("in_flight").asInt() == 0);
+    }
+  }
+
   /** Restores through a proxy that rejects one of the batches, counted from 1. */
   private static String restoreRejectingBatch(int number, String topic) throws Exception {
     HttpClient http = HttpClient.newHttpClient();

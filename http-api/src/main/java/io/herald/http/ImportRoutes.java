@@ -70,6 +70,10 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
     }
     int partition = (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION, 0);
     Layout layout = layout(exchange, target);
+    boolean hasOrigins = exchange.query().isTrue("origins");
+    if (hasOrigins && layout == Layout.PLAIN) {
+      throw HttpError.invalid("origins: needs another layout than plain");
+    }
     requireSite(exchange);
     long bytesMax = layout.encodedBytesMax(maxMsgSize);
     long bytes = Math.min(exchange.expectedBytes(bytesMax), bytesMax);
@@ -82,7 +86,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
         reservation ->
             exchange
                 .body(bytesMax, new HttpError(413, "BODY_TOO_BIG"))
-                .thenApply(body -> decode(exchange, body, layout))
+                .thenApply(body -> decode(exchange, body, layout, hasOrigins))
                 .thenCompose(batch -> imports.append(target, partition, key, batch))
                 .thenApply(ImportRoutes::stored));
   }
@@ -106,9 +110,9 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
         .addHeader(RawHeader.create("Herald-Message-Id", MessageId.toString(batch.firstId())));
   }
 
-  private ImportBatch decode(Exchange exchange, byte[] body, Layout layout) {
+  private ImportBatch decode(Exchange exchange, byte[] body, Layout layout, boolean hasOrigins) {
     try {
-      ImportBatch batch = ImportBatch.decode(body, layout, maxMsgSize);
+      ImportBatch batch = ImportBatch.decode(body, layout, hasOrigins, maxMsgSize);
       if (layout == Layout.DEAD_LETTERS) {
         batch.messages().forEach(each -> authorize(exchange, each));
       }

@@ -159,7 +159,10 @@ public final class NsqdRoutes implements HttpSite {
     ChannelRoutes.addTo(routes, brokers);
     DeadLetterRoutes.addTo(routes, brokers);
     long maxMsgSize = this.settings.maxMsgSize();
-    new ImportRoutes(runtime, new ImportService(broker, status.store(), maxMsgSize), maxMsgSize)
+    new ImportRoutes(
+            runtime,
+            new ImportService(broker, status.store(), maxMsgSize, FormatInUse.of(runtime.system())),
+            maxMsgSize)
         .addTo(routes);
     ConnectionRoutes.addTo(routes, broker.stats());
     boolean isShared = settings.settings().store().store().isShared();

@@ -26,6 +26,7 @@ import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.Membership;
 import io.herald.cluster.membership.SharedState;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
@@ -187,7 +188,8 @@ public final class Node implements NodePorts {
   }
 
   private ImportService importService() {
-    return new ImportService(broker, core.store(), settings.broker().maxMsgSize());
+    return new ImportService(
+        broker, core.store(), settings.broker().maxMsgSize(), FormatInUse.of(system));
   }
 
   @Override

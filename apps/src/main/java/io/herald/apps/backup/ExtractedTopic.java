@@ -10,6 +10,7 @@ import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.PendingMessages;
 import io.herald.persistence.fencing.FencedEvents.NoOpEvent;
 import io.herald.persistence.journal.OfflineLog;
 import io.herald.persistence.journal.RecordFollower.Stored;
@@ -25,6 +26,7 @@ import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
@@ -166,6 +168,7 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
     private final Receiver receiver;
     private final CursorState cursor;
     private final Optional<CursorState> redrive; // if that is another channel of the topic
+    private final boolean isOrdered;
     private final boolean isByPublisher;
     private final OffsetRanges wanted; // includes finished messages between parked ones
     private long missing;
@@ -183,6 +186,7 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
       cursor = channel.isPresent() ? cursor(id, manifest, channel.get()) : firstChannel(manifest);
       boolean isOther = state.channels().contains(REDRIVE) && !channel.get().equals(REDRIVE);
       redrive = isOther ? Optional.of(cursor(id, manifest, REDRIVE)) : Optional.empty();
+      isOrdered = channel.filter(it -> state.orderBy(it).isSet()).isPresent();
       isByPublisher =
           channel.filter(it -> state.orderBy(it).kind() == OrderBy.Kind.PUBLISHER).isPresent();
       OffsetRanges absent = manifest.lostOffsets().union(manifest.restores().gaps());
@@ -260,8 +264,35 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
               body,
               letter.isPresent() ? 0 : dueMillis(batch, offset),
               headers.keyOf(offset),
-              isByPublisher ? Headers.withPublisher(json, batch.publisherName(offset)) : json),
+              isByPublisher ? Headers.withPublisher(json, batch.publisherName(offset)) : json,
+              Optional.of(origin(batch, offset, at, channel.isPresent() && letter.isEmpty()))),
           letter);
+    }
+
+    /**
+     * A message for all channels keeps only its publish time. The node finds the messages whose TTL
+     * has begun earlier by their channel.
+     */
+    private Origin origin(MessageBatch batch, long offset, int at, boolean isForOneChannel) {
+      Origin earlier = batch.origin(offset); // the topic may have been restored before
+      long stored = Math.max(1, MessageFrame.timestampNanos(batch.bytes(), at));
+      long published = earlier == null ? stored : earlier.publishedNanos();
+      if (!isForOneChannel) {
+        return new Origin(published, 0, 0, 0);
+      }
+      long ttlFrom = Math.max(1, batch.deliverableMillis(offset));
+      int index = cursor.pending().indexOf(offset);
+      if (index >= 0) {
+        int failures = cursor.pending().failures(index);
+        int attempts = Math.max(failures, cursor.pending().attempts(index));
+        return new Origin(published, ttlFrom, attempts, failures);
+      } else if (offset >= cursor.readTo() && earlier != null) {
+        return new Origin(published, ttlFrom, earlier.attempts(), earlier.failures());
+      }
+      // The cursor also omits the messages that wait in the log for their due time or their key.
+      boolean wasDelivered =
+          offset < cursor.readTo() && !cursor.acked().contains(offset) && !isOrdered;
+      return new Origin(published, ttlFrom, wasDelivered ? PendingMessages.DEFAULT_ATTEMPTS : 0, 0);
     }
 
     /** The end of a requeue's delay, or else of the publisher's. */

@@ -11,6 +11,7 @@ import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -93,7 +94,7 @@ record MissedMessages(
       }
       if (!batch.isEmpty()) { // otherwise, retention has just deleted the first one
         String label = MergeProgress.missedLabel(partition, last, channel);
-        var all = new ImportBatch(batch, Layout.FULL);
+        var all = new ImportBatch(batch, Layout.FULL, target.keepsOrigins());
         target.append(topic, Optional.of(channel), partition, Optional.of(label), all);
       }
       copies += batch.size();
@@ -111,11 +112,14 @@ record MissedMessages(
     String publisher =
         found.publisherClientId().orElse(PublishMetadata.of(found.publishedBy()).publisherName());
     boolean isByPublisher = backup.orderBy(channel).kind() == OrderBy.Kind.PUBLISHER;
+    long dueMillis = found.scheduledFor().map(Instant::toEpochMilli).orElse(0L);
+    long ttlFromMillis = Math.max(found.publishedAt().toEpochMilli(), dueMillis);
     return new Message(
         MessageFrame.timestampNanos(frames, at),
         body,
-        found.scheduledFor().map(Instant::toEpochMilli).orElse(0L),
+        dueMillis,
         extras.key(),
-        isByPublisher ? Headers.withPublisher(extras.headers(), publisher) : extras.headers());
+        isByPublisher ? Headers.withPublisher(extras.headers(), publisher) : extras.headers(),
+        Optional.of(new Origin(found.timestamp(), ttlFromMillis, 0, 0)));
   }
 }

@@ -103,6 +103,7 @@ final class RestoreTarget {
   private final NodeClient client;
   private final PrintStream err;
   private final String siteId;
+  private final boolean keepsOrigins;
   private final String runId = UUID.randomUUID().toString();
   private final Retries retries;
   private long batches;
@@ -118,11 +119,18 @@ final class RestoreTarget {
             err::println,
             System::nanoTime,
             LockSupport::parkNanos);
-    this.siteId = readStore().siteId();
+    StoreInfo store = readStore();
+    this.siteId = store.siteId();
+    this.keepsOrigins = store.keepsOrigins();
   }
 
   private StoreInfo readStore() throws NodeException {
     return client.read(client.get(RequestTarget.of("/import/store")), StoreInfo.class);
+  }
+
+  /** Whether restored messages can keep their attempts and publish times. */
+  boolean keepsOrigins() {
+    return keepsOrigins;
   }
 
   StoreInfo store() throws NodeException {
@@ -387,6 +395,7 @@ final class RestoreTarget {
         importing("messages", topic, channel)
             .with("partition", partition)
             .with("layout", batch.layout().name().toLowerCase(Locale.ROOT))
+            .with("origins", batch.hasOrigins() ? "true" : null)
             .with("once", label.orElseGet(() -> runId + "-" + batches++));
     byte[] body = batch.encode();
     retries.run(() -> client.change(request, body));

@@ -61,7 +61,7 @@ final class TopicRestore {
   interface Extractor {
     /**
      * Restores at least these topics into a data directory, with all their segments. Topics that
-     * the backup lacks are left out. Every call must read the same point.
+     * the backup lacks are left out. Every call must read the same point, and returns it.
      */
     Point extract(Set<String> topics, Path emptyDirectory) throws IOException;
   }
@@ -127,6 +127,9 @@ final class TopicRestore {
         inspect(found.get());
       }
       requireRoom(target.store());
+      if (!target.keepsOrigins()) {
+        err.println("warning: until all nodes are upgraded, attempts and ages start again");
+      }
       try {
         restore(found);
       } catch (NodeException failure) {
@@ -178,7 +181,7 @@ final class TopicRestore {
     }
     stored.read(target, name, found, ownLetters > 0, progress);
     layout = found;
-    if (stored.earlier().filter(earlier -> !earlier.equals(run())).isPresent()) {
+    if (stored.earlier().filter(earlier -> !earlier.equals(thisRun())).isPresent()) {
       throw new NodeException(
           ("topic %s has messages from an earlier restore, which this one would duplicate. It can"
                   + " be continued only with --at=%s, the same archive and the same partitions")
@@ -212,7 +215,7 @@ final class TopicRestore {
     return Math.round(bytes * (1 - (double) stored.restored() / Math.max(1, messages)));
   }
 
-  private Run run() {
+  private Run thisRun() {
     int plan = Objects.hash(messages, layout.tails().keySet(), layout.keyPartitions());
     return new Run(topic.state().incarnation(), point.endedMillis(), Integer.toUnsignedLong(plan));
   }
@@ -475,9 +478,11 @@ final class TopicRestore {
       Optional<String> label = Optional.empty();
       if (to.equals(name)) {
         isPartlyRestored = true; // also if the outcome is unknown
-        label = Optional.of(run().label(partition, position)).filter(any -> !areDeadLetters);
+        label = Optional.of(thisRun().label(partition, position)).filter(any -> !areDeadLetters);
       }
-      var all = new ImportBatch(batch, areDeadLetters ? Layout.DEAD_LETTERS : Layout.FULL);
+      var all =
+          new ImportBatch(
+              batch, areDeadLetters ? Layout.DEAD_LETTERS : Layout.FULL, target.keepsOrigins());
       target.append(to, areDeadLetters ? Optional.empty() : channel, partition, label, all);
       if (to.equals(name)) {
         restoredMessages += batch.size();

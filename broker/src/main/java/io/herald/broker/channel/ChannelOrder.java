@@ -188,7 +188,7 @@ final class ChannelOrder {
         bornMillis = Math.min(bornMillis, born);
         // End the scan based on the publish time, not the due time: a deferred message's TTL
         // starts when it is due, so messages after it may expire earlier.
-        isDone |= !order.isExpired(batch.publishedMillis(), now);
+        isDone |= !order.isExpired(Math.min(born, batch.publishedMillis()), now);
       }
     }
 

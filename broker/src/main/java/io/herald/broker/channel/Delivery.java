@@ -37,6 +37,8 @@ import io.herald.protocol.message.CloudEvents;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
@@ -468,8 +470,16 @@ final class Delivery {
     for (MessageBatch batch = batches.next(); batch != null; batch = batches.next()) {
       int count = (int) (Math.min(batch.endOffset(), batches.readableTo()) - ledger.readOffset());
       count = Math.min(count, messagesPerOffer(batch));
-      if (work.isOver() || offer(batch, count, now) < count) {
-        expiry.firstUnread(capped(batch.publishedMillis(), batch, now), now);
+      long published = batch.publishedMillis();
+      Origins origins = batch.metadata().headers().origins();
+      if (!origins.isEmpty()) { // restored messages differ in their age and attempts
+        count =
+            (int) Math.min(count, origins.nextChange(ledger.readOffset()) - ledger.readOffset());
+        published = Math.min(published, batch.deliverableMillis(ledger.readOffset()));
+      }
+      published = capped(published, batch, now);
+      if (work.isOver() || offer(batch, count, published, now) < count) {
+        expiry.firstUnread(published, now);
         break;
       }
       expiry.unreadMoved();
@@ -568,7 +578,7 @@ final class Delivery {
     return ledger.parked().count() == 0 ? 0 : ledger.parked().dueCount(NodeClock.millis());
   }
 
-  private int offer(MessageBatch batch, int count, long now) {
+  private int offer(MessageBatch batch, int count, long publishedMillis, long now) {
     if (offered == null || batch.bytes() != offered.bytes() || walkedOffset > ledger.readOffset()) {
       offered = batch;
       walkedOffset = batch.baseOffset();
@@ -580,14 +590,13 @@ final class Delivery {
     deliveredCount = 0;
     filtered = batch;
     long spentBefore = work.spent();
+    long first = ledger.readOffset();
+    Origin origin = batch.origin(first);
+    boolean isTried = origin != null && origin.attempts() > 0 && first >= replayedTo;
     int taken =
-        ledger.offer(
-            ledger.readOffset(),
-            count,
-            batch.deferrals(),
-            capped(batch.publishedMillis(), batch, now),
-            now,
-            this::deliver);
+        isTried
+            ? ledger.offerTried(count, origin, batch.deferrals(), publishedMillis, now)
+            : ledger.offer(first, count, batch.deferrals(), publishedMillis, now, this::deliver);
     // If the ledger accepted no message, refund the CPU time that this attempt was charged.
     // Otherwise, repeated attempts would use up the channel's CPU budget.
     work.spend(taken == 0 ? spentBefore - work.spent() : (long) taken * unitsPerMessage());
@@ -597,6 +606,9 @@ final class Delivery {
     }
     if (taken > 0 && ledger.order().isOn()) {
       waiting.add(batch, false);
+    }
+    if (isTried) {
+      redeliver(now); // before later messages take the consumers' capacity
     }
     outboxes.pauseOverfull();
     return taken;

@@ -9,6 +9,8 @@ import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins;
+import io.herald.protocol.message.Origins.Origin;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.stream.IntStream;
@@ -84,7 +86,7 @@ final class OldestMessage {
   }
 
   private void show(long offset) {
-    long nanos = times.bornNanos(offset);
+    long nanos = times.waitingSinceNanos(offset);
     if (nanos != PublishTimes.UNKNOWN) {
       shown.set(Count.OLDEST, nanos);
     } else {
@@ -149,9 +151,10 @@ final class OldestMessage {
      * The publish time and due times of one batch. If the batch has too many due times to keep in
      * memory, only the earliest is kept, in {@code dueMillis}.
      */
-    private record Entry(long base, long end, long baseNanos, Deferrals deferrals, long dueMillis) {
+    private record Entry(
+        long base, long end, long baseNanos, Deferrals deferrals, long dueMillis, Origins origins) {
       long heapBytes() {
-        return ENTRY_BYTES + (long) DEFERRAL_BYTES * deferrals.size();
+        return ENTRY_BYTES + (long) DEFERRAL_BYTES * deferrals.size() + origins.sizeBytes();
       }
     }
 
@@ -183,15 +186,17 @@ final class OldestMessage {
       System.arraycopy(entries, at, entries, at + 1, tail - at);
       long nanos = MessageFrame.timestampNanos(batch.bytes(), batch.from());
       Deferrals deferrals = batch.deferrals();
+      Origins origins = batch.metadata().headers().origins();
       entries[at] =
           deferrals.size() <= bytesMax / DEFERRAL_BYTES / 2
-              ? new Entry(batch.baseOffset(), batch.endOffset(), nanos, deferrals, 0)
+              ? new Entry(batch.baseOffset(), batch.endOffset(), nanos, deferrals, 0, origins)
               : new Entry(
                   batch.baseOffset(),
                   batch.endOffset(),
                   nanos,
                   Deferrals.NONE,
-                  deferrals.size() == batch.count() ? earliestDueMillis(deferrals) : 0);
+                  deferrals.size() == batch.count() ? earliestDueMillis(deferrals) : 0,
+                  origins);
       bytes += entries[at].heapBytes();
       tail++;
     }
@@ -219,6 +224,15 @@ final class OldestMessage {
       }
       long due = Math.max(entry.deferrals.dueMillisOf(offset), entry.dueMillis);
       return Math.max(entry.baseNanos + offset - entry.base, due * NANOS_PER_MILLI);
+    }
+
+    /** Like {@link #bornNanos}, but includes the time before the restore of a message. */
+    long waitingSinceNanos(long offset) {
+      Entry entry = find(offset);
+      Origin origin = entry == null ? null : entry.origins.of(offset);
+      return origin == null
+          ? bornNanos(offset)
+          : Math.max(origin.publishedNanos(), origin.ttlFromMillis() * NANOS_PER_MILLI);
     }
 
     void forgetBelow(long offset) {

@@ -17,6 +17,7 @@ import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.Origins.Origin;
 import java.util.function.BooleanSupplier;
 import java.util.random.RandomGenerator;
 import java.util.stream.LongStream;
@@ -356,6 +357,19 @@ public final class ChannelLedger {
     return window.isPaused()
         ? 0
         : newMessages.offer(baseOffset, count, deferrals, publishedMillis, nowMillis, sink);
+  }
+
+  /**
+   * Like {@link #offer}, for restored messages that were delivered before their backup. They need
+   * no capacity, because they are queued for redelivery, with the attempts of their origin.
+   *
+   * @param bornMillis when their TTL began
+   */
+  public int offerTried(
+      int count, Origin origin, Deferrals deferrals, long bornMillis, long nowMillis) {
+    return window.isPaused()
+        ? 0
+        : newMessages.offerTried(count, origin, deferrals, bornMillis, nowMillis);
   }
 
   /** Skips unread messages up to {@code upTo}, because their bytes are damaged or missing. */

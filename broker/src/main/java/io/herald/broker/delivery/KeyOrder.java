@@ -187,6 +187,11 @@ public final class KeyOrder {
    * @return false if reading must stop at this message
    */
   boolean accept(long hash) {
+    return accept(hash, false);
+  }
+
+  /** With {@code hasSlot}, the caller adds the message to {@code messages} even if it must wait. */
+  boolean accept(long hash, boolean hasSlot) {
     KeyLine key = keys.withHash(hash);
     long offset = messages.end();
     if (!hasRoom() && (isTaken(hash) || rule.readsAhead())) {
@@ -199,10 +204,12 @@ public final class KeyOrder {
       take(hash);
       return true;
     } else {
-      enqueue(key, offset, false);
+      enqueue(key, offset, hasSlot);
     }
-    waiting.add(offset);
-    messages.append(1, FINISHED, 0, -1, 0, 0);
+    if (!hasSlot) {
+      waiting.add(offset);
+      messages.append(1, FINISHED, 0, -1, 0, 0);
+    }
     return true;
   }
 

@@ -3,6 +3,7 @@ package io.herald.broker.delivery;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
+import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_FOR_KEY;
 
 import io.herald.broker.delivery.ChannelLedger.DeliverySink;
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
@@ -10,6 +11,7 @@ import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.Origins.Origin;
 
 /**
  * Handles messages that are read for the first time. They are delivered, deferred, or finished
@@ -177,6 +179,62 @@ final class NewMessages implements Dispatcher.Allotment {
     messages.append(1, DEFERRED, 0, -1, due, 0);
     redeliveries.defer(offset, due);
     changes.changed(offset);
+    return true;
+  }
+
+  /** See {@link ChannelLedger#offerTried}. */
+  int offerTried(int count, Origin origin, Deferrals deferrals, long bornMillis, long nowMillis) {
+    now = nowMillis;
+    long base = messages.end();
+    long end = base + count;
+    while (messages.end() < end && !mustWait() && !yields(messages.end() - base)) {
+      long at = messages.end();
+      long due = redeliveries.capped(deferrals.dueMillisOf(at), now);
+      if (due > 0) {
+        parked.close(); // this message must not join a range of parked messages
+      }
+      boolean isTaken =
+          isExpired(bornMillis, now)
+              ? expire(at, 1) == 1
+              : takeTried(at, origin, due > now ? due : 0);
+      if (!isTaken) {
+        break;
+      }
+      passCancelled();
+    }
+    parked.offered();
+    long at = messages.end();
+    redeliveries.newOffered(0, at < end && window.capacity() > 0 && !yields(at - base), bornMillis);
+    return (int) (Math.min(at, end) - base);
+  }
+
+  /** Gives a message the state in which a recovery would find it; false if it must stay unread. */
+  private boolean takeTried(long offset, Origin origin, long due) {
+    if (due > 0 && !redeliveries.hasRoomToDefer(limits.maxDeferred())) {
+      return takeDeferred(offset, due, due); // it can wait in the log, but without its attempts
+    }
+    long hash = order.hash(offset);
+    boolean waitsForKey = order.isTaken(hash);
+    if (!waitsForKey) {
+      order.take(hash);
+    } else if (!order.accept(hash, true)) {
+      return false;
+    }
+    countIfUnkeyed(hash);
+    byte state = due > 0 ? DEFERRED : waitsForKey ? WAITING_FOR_KEY : WAITING;
+    messages.append(1, state, origin.attempts(), -1, due, 0);
+    int slot = messages.find(offset);
+    int index = UnfinishedMessages.index(slot);
+    messages.slots(slot).failures[index] = (char) origin.failures();
+    if (origin.failures() > 0 && due == 0) {
+      messages.strikes(slot, Strikes.RECOVERED);
+    }
+    changes.changed(offset);
+    if (state == DEFERRED) {
+      redeliveries.defer(offset, due);
+    } else if (state == WAITING) {
+      redeliveries.requeue(offset, messages.slots(slot), index, DeadLetterReason.NOT_FINISHED);
+    }
     return true;
   }
 

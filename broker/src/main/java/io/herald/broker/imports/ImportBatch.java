@@ -2,14 +2,17 @@ package io.herald.broker.imports;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.broker.seek.SeekTarget;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.Origins.Origin;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Messages that an import stores with one write. On the wire, they follow each other, with
@@ -29,8 +32,19 @@ import java.util.List;
  *   │ due time (ms) 8 │ key size 2 │ key │ headers size 2 │ headers │
  *   └─────────────────┴────────────┴─────┴────────────────┴─────────┘
  * </pre>
+ *
+ * <p>If the batch has origins, that is followed by:
+ *
+ * <pre>
+ *   ┌─────────────────────┬─────────────────────────┬────────────┬────────────┐
+ *   │ publish time (ns) 8 │ start of the TTL (ms) 8 │ attempts 2 │ failures 2 │
+ *   └─────────────────────┴─────────────────────────┴────────────┴────────────┘
+ * </pre>
+ *
+ * @param hasOrigins whether every message's origin is sent, which needs data format 7 and a layout
+ *     other than plain
  */
-public record ImportBatch(List<Message> messages, Layout layout) {
+public record ImportBatch(List<Message> messages, Layout layout, boolean hasOrigins) {
   /** A batch ends with the first message at which its {@link Message#storedBytes} reach this. */
   public static final int FULL_BYTES = 1 << 20;
 
@@ -40,7 +54,7 @@ public record ImportBatch(List<Message> messages, Layout layout) {
   public static final int MESSAGES_MAX = FULL_BYTES / STORED_OVERHEAD_BYTES;
 
   private static final int HEADER_BYTES = Integer.BYTES + Long.BYTES;
-  private static final int TRAILER_BYTES = Long.BYTES + 2 * Short.BYTES;
+  private static final int TRAILER_BYTES = 3 * Long.BYTES + 4 * Short.BYTES;
 
   /** An upper bound for the fields of a dead letter other than its body. */
   private static final int DEAD_LETTER_FIELDS_BYTES = 64 << 10;
@@ -73,17 +87,29 @@ public record ImportBatch(List<Message> messages, Layout layout) {
    * @param dueMillis it is deferred until this time, in milliseconds since the epoch; may be 0
    * @param key its partition key; empty = none
    * @param headers as JSON; empty = none
+   * @param origin what it was in the topic that it is restored from
    */
   public record Message(
-      long timestampNanos, byte[] body, long dueMillis, String key, String headers) {
+      long timestampNanos,
+      byte[] body,
+      long dueMillis,
+      String key,
+      String headers,
+      Optional<Origin> origin) {
     public Message(long timestampNanos, byte[] body) {
-      this(timestampNanos, body, 0, "", "");
+      this(timestampNanos, body, 0, "", "", Optional.empty());
     }
 
     /** An upper bound for its size on disk, before compression. */
     public int storedBytes() {
       int due = dueMillis == 0 ? 0 : 2 * Long.BYTES;
-      return STORED_OVERHEAD_BYTES + body.length + due + storedBytes(key) + storedBytes(headers);
+      int past = origin.isEmpty() ? 0 : STORED_OVERHEAD_BYTES;
+      return STORED_OVERHEAD_BYTES
+          + body.length
+          + due
+          + past
+          + storedBytes(key)
+          + storedBytes(headers);
     }
 
     private static int storedBytes(String text) {
@@ -92,7 +118,7 @@ public record ImportBatch(List<Message> messages, Layout layout) {
   }
 
   public ImportBatch(List<Message> messages) {
-    this(messages, Layout.PLAIN);
+    this(messages, Layout.PLAIN, false);
   }
 
   public long storedBytes() {
@@ -105,6 +131,11 @@ public record ImportBatch(List<Message> messages, Layout layout) {
       out.putInt(each.body.length).putLong(each.timestampNanos).put(each.body);
       if (layout != Layout.PLAIN) {
         put(put(out.putLong(each.dueMillis), each.key), each.headers);
+      }
+      if (hasOrigins) {
+        Origin origin = each.origin.orElseThrow();
+        out.putLong(origin.publishedNanos()).putLong(origin.ttlFromMillis());
+        out.putShort((short) origin.attempts()).putShort((short) origin.failures());
       }
     }
     return Arrays.copyOf(out.array(), out.position());
@@ -119,9 +150,10 @@ public record ImportBatch(List<Message> messages, Layout layout) {
    * Decodes a batch.
    *
    * @throws IllegalArgumentException if it is truncated, has no or too many messages, has a body
-   *     that is empty or too large, or has an invalid key or invalid headers
+   *     that is empty or too large, or has an invalid key, headers or origin
    */
-  public static ImportBatch decode(byte[] bytes, Layout layout, long maxMsgSize) {
+  public static ImportBatch decode(
+      byte[] bytes, Layout layout, boolean hasOrigins, long maxMsgSize) {
     List<Message> messages = new ArrayList<>();
     ByteBuffer in = ByteBuffer.wrap(bytes);
     do {
@@ -135,12 +167,12 @@ public record ImportBatch(List<Message> messages, Layout layout) {
       }
       Message message = new Message(in.getLong(), new byte[size]);
       in.get(message.body);
-      messages.add(layout == Layout.PLAIN ? message : withTrailer(message, in));
+      messages.add(layout == Layout.PLAIN ? message : withTrailer(message, hasOrigins, in));
     } while (in.hasRemaining());
-    return new ImportBatch(messages, layout);
+    return new ImportBatch(messages, layout, hasOrigins);
   }
 
-  private static Message withTrailer(Message plain, ByteBuffer in) {
+  private static Message withTrailer(Message plain, boolean hasOrigin, ByteBuffer in) {
     try {
       long dueMillis = in.getLong();
       String key = text(in);
@@ -149,11 +181,21 @@ public record ImportBatch(List<Message> messages, Layout layout) {
         throw new IllegalArgumentException("a partition key must have " + DedupKey.RULE);
       }
       boolean hasHeaders = !headers.isEmpty() && Headers.isAny(headers);
+      Optional<Origin> origin = hasOrigin ? Optional.of(origin(in)) : Optional.empty();
       return new Message(
-          plain.timestampNanos, plain.body, dueMillis, key, hasHeaders ? headers : "");
+          plain.timestampNanos, plain.body, dueMillis, key, hasHeaders ? headers : "", origin);
     } catch (BufferUnderflowException truncated) {
       throw new IllegalArgumentException("the last message is truncated", truncated);
     }
+  }
+
+  private static Origin origin(ByteBuffer in) {
+    Origin origin = new Origin(in.getLong(), in.getLong(), in.getChar(), in.getChar());
+    long lastMillis = SeekTarget.LAST.toEpochMilli();
+    if (origin.publishedNanos() / 1_000_000 > lastMillis || origin.ttlFromMillis() > lastMillis) {
+      throw new IllegalArgumentException("a time is after " + SeekTarget.LAST);
+    }
+    return origin;
   }
 
   private static String text(ByteBuffer in) {

@@ -18,11 +18,13 @@ import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.Origins;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
@@ -32,6 +34,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 
@@ -87,8 +90,9 @@ public final class ImportService {
    * The store's identity and capacity.
    *
    * @param maxMsgSize the largest body that it accepts, in bytes
+   * @param keepsOrigins whether it accepts a batch with origins
    */
-  public record StoreInfo(String siteId, long maxMsgSize, List<Disk> disks) {}
+  public record StoreInfo(String siteId, long maxMsgSize, List<Disk> disks, boolean keepsOrigins) {}
 
   /** A channel, or without one the topic itself, whose messages go to all of its channels. */
   public record Target(TopicName topic, Optional<ChannelName> channel) {
@@ -118,8 +122,10 @@ public final class ImportService {
   private final Broker broker;
   private final Store store;
   private final long maxMsgSize;
+  private final Supplier<DataFormat> format;
 
-  public ImportService(Broker broker, Store store, long maxMsgSize) {
+  public ImportService(Broker broker, Store store, long maxMsgSize, Supplier<DataFormat> format) {
+    this.format = format;
     this.broker = broker;
     this.store = store;
     this.maxMsgSize = maxMsgSize;
@@ -136,7 +142,11 @@ public final class ImportService {
             .siteId()
             .orElseThrow(
                 () -> new BrokerException(Reason.NOT_AVAILABLE, "this node is still starting"));
-    return new StoreInfo(siteId, maxMsgSize, store.disks());
+    return new StoreInfo(siteId, maxMsgSize, store.disks(), keepsOrigins());
+  }
+
+  private boolean keepsOrigins() {
+    return format.get().isAtLeast(DataFormat.V7);
   }
 
   public CompletionStage<Status> status(Target target) {
@@ -238,6 +248,10 @@ public final class ImportService {
    */
   private CompletionStage<Published> append(
       Target target, int partition, DedupKey key, PublishMetadata publisher, ImportBatch batch) {
+    if (batch.hasOrigins() && !keepsOrigins()) {
+      throw new BrokerException(
+          Reason.NOT_AVAILABLE, "origins cannot be stored until all nodes are upgraded");
+    }
     boolean areDeadLetters = batch.layout() == ImportBatch.Layout.DEAD_LETTERS;
     if (areDeadLetters) {
       requireDiskSpace(batch);
@@ -260,11 +274,15 @@ public final class ImportService {
 
   private static FramedMessages framed(List<ImportBatch.Message> all, PublishMetadata metadata) {
     Timestamps.Builder timestamps = new Timestamps.Builder();
+    Origins.Builder origins = new Origins.Builder();
     Headers.Builder headers = new Headers.Builder();
     for (int n = 0; n < all.size(); n++) {
       ImportBatch.Message each = all.get(n);
       timestamps.add(n, n + 1, Math.max(1, each.timestampNanos()));
       headers.add(Headers.ofFirst(each.headers()).withKey(each.key(), 1), n);
+      if (each.origin().isPresent()) {
+        origins.add(n, n + 1, each.origin().get());
+      }
     }
     long now = NodeClock.millis();
     long[] deferred =
@@ -273,7 +291,7 @@ public final class ImportService {
     return FramedMessages.of(
             all.stream().map(ImportBatch.Message::body).toList(),
             0,
-            metadata.with(headers.build().with(timestamps.build())))
+            metadata.with(headers.build().with(timestamps.build()).with(origins.build())))
         .with(deferred.length == 0 ? Deferrals.NONE : new Deferrals(deferred, delays));
   }
 

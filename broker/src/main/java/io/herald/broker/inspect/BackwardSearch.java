@@ -98,7 +98,7 @@ final class BackwardSearch {
     }
     if (window.hasDropped) {
       reached = MessageId.offset(window.kept.getLast().id());
-      oldest = Optional.of(window.kept.getLast().publishedAt());
+      oldest = Optional.of(window.kept.getLast().storedAt());
     }
     hits.addAll(window.kept);
     hitBytes += window.keptBytes;

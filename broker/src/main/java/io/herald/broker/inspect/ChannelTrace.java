@@ -93,11 +93,25 @@ public record ChannelTrace(
         mayBeDeadLettered);
   }
 
-  /** Returns this trace, changed to DEFERRED if the message is unread and not due yet. */
-  ChannelTrace publishedFor(long dueMillis, long nowMillis) {
-    return state == State.UNREAD && dueMillis > nowMillis
-        ? of(channel, State.DEFERRED, dueMillis, timeline)
-        : this;
+  /** Adds what only the log knows about an unread message: its due time and earlier attempts. */
+  ChannelTrace completedBy(StoredMessage message, long nowMillis) {
+    boolean isDeferred = message.dueMillis() > nowMillis;
+    if (state != State.UNREAD || (!isDeferred && message.originAttempts() == 0)) {
+      return this;
+    }
+    return new ChannelTrace(
+        channel,
+        isDeferred ? State.DEFERRED : State.WAITING,
+        message.originAttempts(),
+        "",
+        "",
+        "",
+        0,
+        isDeferred ? message.dueMillis() : 0,
+        timeline,
+        Optional.empty(),
+        Optional.empty(),
+        false);
   }
 
   /** The trace of a message that is for another channel. */

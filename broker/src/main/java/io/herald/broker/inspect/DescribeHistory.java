@@ -48,7 +48,7 @@ public record DescribeHistory() implements PartitionRequest, Retryable {
   private static Optional<Instant> time(MessageReader.MessagesRead read, long offset) {
     return read.messages().stream()
         .filter(message -> MessageId.offset(message.id()) == offset)
-        .map(StoredMessage::publishedAt)
+        .map(StoredMessage::storedAt)
         .findFirst();
   }
 }

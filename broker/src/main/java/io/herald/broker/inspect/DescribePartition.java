@@ -238,7 +238,7 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         .read(
             replyTo,
             read -> {
-              Map<Long, Instant> times = publishTimes(read);
+              Map<Long, StoredMessage> oldest = byOffset(read);
               LogExtent extent = partition.extent();
               PartitionContents contents =
                   new PartitionContents(
@@ -251,8 +251,9 @@ public record DescribePartition() implements PartitionRequest, Retryable {
                       extent.archivedBytes(),
                       extent.segments().size(),
                       held,
-                      Optional.ofNullable(times.get(restores.advance(first, 0))),
-                      channels.stream().map(each -> lag(each, partition, extent, times)).toList());
+                      Optional.ofNullable(oldest.get(restores.advance(first, 0)))
+                          .map(StoredMessage::storedAt),
+                      channels.stream().map(each -> lag(each, partition, extent, oldest)).toList());
               replyTo.answer(describe(partition, contents));
             });
   }
@@ -268,10 +269,10 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         .toArray();
   }
 
-  private static Map<Long, Instant> publishTimes(MessageReader.MessagesRead read) {
-    Map<Long, Instant> times = new HashMap<>();
-    read.messages().forEach(each -> times.put(MessageId.offset(each.id()), each.publishedAt()));
-    return times;
+  private static Map<Long, StoredMessage> byOffset(MessageReader.MessagesRead read) {
+    Map<Long, StoredMessage> all = new HashMap<>();
+    read.messages().forEach(each -> all.put(MessageId.offset(each.id()), each));
+    return all;
   }
 
   private static PartitionDescription describe(
@@ -294,7 +295,10 @@ public record DescribePartition() implements PartitionRequest, Retryable {
   }
 
   private static ChannelLag lag(
-      Backlog backlog, PartitionAccess partition, LogExtent extent, Map<Long, Instant> times) {
+      Backlog backlog,
+      PartitionAccess partition,
+      LogExtent extent,
+      Map<Long, StoredMessage> oldest) {
     Seen seen = backlog.seen();
     OffsetRanges read = backlog.offsets().within(0, seen.readOffset());
     OffsetRanges unread = backlog.offsets().without(read);
@@ -309,6 +313,6 @@ public record DescribePartition() implements PartitionRequest, Retryable {
         seen.dropped(),
         unread.offsetCount() - extent.lostWithin(unread) + seen.unfinished(),
         extent.bytesOf(unread) + Math.round(extent.bytesOf(read) * unfinishedShare),
-        Optional.ofNullable(times.get(backlog.oldest())).map(Age::new));
+        Optional.ofNullable(oldest.get(backlog.oldest())).map(it -> new Age(it.publishedAt())));
   }
 }

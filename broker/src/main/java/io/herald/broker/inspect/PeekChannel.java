@@ -131,7 +131,7 @@ public record PeekChannel(
     long now = NodeClock.millis();
     for (StoredMessage message : read.messages()) {
       int place = places.get(MessageId.offset(message.id()));
-      ChannelTrace trace = peeked.get(place).trace().publishedFor(message.dueMillis(), now);
+      ChannelTrace trace = peeked.get(place).trace().completedBy(message, now);
       boolean isLater = state == PeekState.READY && trace.state() == State.DEFERRED;
       if (message.isFor(channel) && !isLater) {
         entries.add(new ChannelPeek.Entry(message, trace, passed + place));

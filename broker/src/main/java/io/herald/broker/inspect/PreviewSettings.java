@@ -4,6 +4,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView;
 import io.herald.broker.delivery.Seek;
+import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
 import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.DiscardPolicy;
@@ -187,7 +188,13 @@ public record PreviewSettings(
   private static CompletionStage<OptionalLong> expiredTo(
       PartitionAccess partition, long oldest, long cutoffNanos) {
     if (!partition.id().topic().isEphemeral()) {
-      return partition.history().withCompacted().firstFromIfAvailable(oldest, cutoffNanos);
+      PartitionHistory history = partition.history().withCompacted();
+      return hasRestored(partition, oldest)
+          .thenCompose(
+              isUncertain ->
+                  isUncertain
+                      ? CompletableFuture.completedStage(OptionalLong.empty())
+                      : history.firstFromIfAvailable(oldest, cutoffNanos));
     }
     // An ephemeral topic has no index, so only its oldest message is checked.
     return partition
@@ -197,6 +204,27 @@ public record PreviewSettings(
                 read.filter(batch -> nanos(batch, oldest) >= cutoffNanos).isPresent()
                     ? OptionalLong.of(0)
                     : OptionalLong.empty());
+  }
+
+  /**
+   * Whether a channel's next messages are restored ones, whose TTL began before the log's times. An
+   * unreadable batch may be one of them.
+   */
+  private static CompletionStage<Boolean> hasRestored(PartitionAccess partition, long oldest) {
+    CompletionStage<Boolean> any = CompletableFuture.completedStage(false);
+    for (OffsetRanges addressed : partition.audiences().from(oldest).byChannel().values()) {
+      any =
+          any.thenCombine(
+              partition
+                  .readFrom(addressed.start(0))
+                  .handle(
+                      (next, failure) ->
+                          failure != null
+                              || next.batch().stream()
+                                  .anyMatch(it -> !it.metadata().headers().origins().isEmpty())),
+              Boolean::logicalOr);
+    }
+    return any;
   }
 
   private static long nanos(MessageBatch batch, long offset) {

@@ -9,6 +9,7 @@ import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.name.ChannelName;
 import java.time.Instant;
 import java.util.Arrays;
@@ -18,7 +19,7 @@ import java.util.Optional;
  * A message from the log.
  *
  * @param id contains its partition and offset; see {@link io.herald.protocol.message.MessageId}
- * @param timestampNanos when it was published, in epoch nanoseconds
+ * @param timestampNanos when it was stored in this log, in epoch nanoseconds
  * @param dueMillis due time of a deferred publish (DPUB), in epoch milliseconds; otherwise 0
  * @param publishedBy address of the publisher, such as {@code 10.0.0.7:53124}; empty = unknown
  * @param audience the only channel that receives it; empty = all channels
@@ -29,6 +30,8 @@ import java.util.Optional;
  * @param match the part of the whole body that a filter has matched
  * @param publisherClientId the publisher's ID from IDENTIFY, made printable
  * @param publisherIdentity the name under which the publisher authenticated
+ * @param originNanos when a restored message was first published; otherwise 0
+ * @param originAttempts the deliveries of a restored message before its backup
  */
 public record StoredMessage(
     long id,
@@ -42,7 +45,9 @@ public record StoredMessage(
     byte[] body,
     Optional<Excerpt> match,
     Optional<String> publisherClientId,
-    Optional<String> publisherIdentity) {
+    Optional<String> publisherIdentity,
+    long originNanos,
+    int originAttempts) {
 
   /** A copy with the body truncated to {@code bodyBytesMax}. If that is 0, the match is omitted. */
   StoredMessage shown(int bodyBytesMax, Optional<Excerpt> found) {
@@ -59,7 +64,9 @@ public record StoredMessage(
         prefix,
         bodyBytesMax == 0 ? Optional.empty() : found,
         publisherClientId,
-        publisherIdentity);
+        publisherIdentity,
+        originNanos,
+        originAttempts);
   }
 
   /** Reconstructs the original failed message from this message's {@link #deadLetter}. */
@@ -76,7 +83,9 @@ public record StoredMessage(
         letter.body(),
         Optional.empty(),
         Optional.empty(),
-        Optional.empty());
+        Optional.empty(),
+        0,
+        0);
   }
 
   /** The error for a request for a message that does not exist. */
@@ -102,8 +111,18 @@ public record StoredMessage(
         + publisherIdentity.orElse("").length();
   }
 
-  public Instant publishedAt() {
+  /** The time by which seeks and searches find it. */
+  public Instant storedAt() {
     return Instant.ofEpochSecond(0, timestampNanos);
+  }
+
+  /** Differs from {@link #timestampNanos} only for a restored message. */
+  public long publishedNanos() {
+    return originNanos == 0 ? timestampNanos : originNanos;
+  }
+
+  public Instant publishedAt() {
+    return Instant.ofEpochSecond(0, publishedNanos());
   }
 
   /** The body parsed as a dead letter; empty if a client, not Herald, published the message. */
@@ -125,6 +144,7 @@ public record StoredMessage(
     byte[] frames = batch.bytes();
     int bodyAt = at + MessageFrame.HEADER_BYTES;
     int bodyBytes = MessageFrame.next(frames, at) - bodyAt;
+    Origin origin = batch.origin(offset);
     return new StoredMessage(
         MessageFrame.id(frames, at),
         MessageFrame.timestampNanos(frames, at),
@@ -137,6 +157,8 @@ public record StoredMessage(
         Arrays.copyOfRange(frames, bodyAt, bodyAt + Math.min(bodyBytes, bodyBytesMax)),
         Optional.empty(),
         batch.publisherClientId(offset).map(Printable::of),
-        batch.publisherIdentity(offset));
+        batch.publisherIdentity(offset),
+        origin == null ? 0 : origin.publishedNanos(),
+        origin == null ? 0 : origin.attempts());
   }
 }

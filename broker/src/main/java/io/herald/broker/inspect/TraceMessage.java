@@ -54,7 +54,7 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
                         message.isFor(name)
                             ? new ChannelView(name, channel)
                                 .trace(offset, message.dueMillis())
-                                .publishedFor(message.dueMillis(), NodeClock.millis())
+                                .completedBy(message, NodeClock.millis())
                                 .with(happened)
                             : ChannelTrace.notFor(name))),
         traces -> replyTo.answer(new MessageTrace(message, traces)));

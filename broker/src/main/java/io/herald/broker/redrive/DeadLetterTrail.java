@@ -67,7 +67,7 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
               TopicName dead = DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
               MessageFilter filter =
                   MessageFilter.containing(DeadLetter.jsonPrefix(topic, channel, message.id()));
-              Instant from = message.publishedAt();
+              Instant from = message.storedAt();
               // Search newest first, because a replayed message can fail again.
               return either(
                       search(dead, PartitionRequest.ALL, filter, from, true),

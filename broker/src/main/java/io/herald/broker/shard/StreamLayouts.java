@@ -16,6 +16,7 @@ import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins;
 import io.herald.protocol.message.PartitionKeys;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.message.Timestamps;
@@ -51,7 +52,8 @@ final class StreamLayouts {
   private static final int TARGET_MASK = 3;
   private static final int HAS_MESSAGE_KEYS = 32;
   private static final int HAS_FORWARDER = 64;
-  private static final int PARTS_MAX = 127;
+  private static final int HAS_ORIGINS = 128; // since data format 7
+  private static final int PARTS_MAX = 255;
 
   private static final List<AppendTarget> TARGETS =
       List.of(AppendTarget.DIRECT, AppendTarget.NORMAL, AppendTarget.OVERFLOW);
@@ -190,29 +192,30 @@ final class StreamLayouts {
     out.text(metadata.publisher());
     PartitionKeys keys = metadata.headers().keys();
     Timestamps timestamps = metadata.headers().timestamps();
+    Origins origins = metadata.headers().origins();
     out.unsigned(
         (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
             | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS)
             | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS)
+            | (origins.isEmpty() ? 0 : HAS_ORIGINS)
             | (metadata.messageKeys().isEmpty() ? 0 : HAS_MESSAGE_KEYS)
             | (isForwarded ? HAS_FORWARDER : 0)
             | (TARGETS.indexOf(append.target()) << TARGET_SHIFT));
     metadata.key().ifPresent(key -> write(key, out));
     out.text(metadata.audience().map(ChannelName::value).orElse(""));
     out.unsigned(metadata.headers().jsonByOffset().size());
-    metadata
-        .headers()
-        .jsonByOffset()
-        .forEach(
-            (offset, json) -> {
-              out.unsigned(offset);
-              out.text(json);
-            });
+    for (Map.Entry<Long, String> each : metadata.headers().jsonByOffset().entrySet()) {
+      out.unsigned(each.getKey());
+      out.text(each.getValue());
+    }
     if (!keys.isEmpty()) {
       PackedMessages.writeKeys(keys, 0, out);
     }
     if (!timestamps.isEmpty()) {
       PackedMessages.writeTimestamps(timestamps, 0, out);
+    }
+    if (!origins.isEmpty()) {
+      PackedMessages.writeOrigins(origins, 0, out);
     }
     metadata.messageKeys().forEach(key -> write(key, out));
     if (isForwarded) {
@@ -243,7 +246,11 @@ final class StreamLayouts {
             .with(
                 (parts & HAS_TIMESTAMPS) != 0
                     ? PackedMessages.readTimestamps(in, 0, messages)
-                    : Timestamps.NONE));
+                    : Timestamps.NONE)
+            .with(
+                (parts & HAS_ORIGINS) != 0
+                    ? PackedMessages.readOrigins(in, 0, messages)
+                    : Origins.NONE));
   }
 
   private static Headers headers(WireReader in, int messages, boolean hasKeys) {

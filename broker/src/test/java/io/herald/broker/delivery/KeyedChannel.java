@@ -12,6 +12,7 @@ import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.Origins.Origin;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -241,6 +242,12 @@ final class KeyedChannel {
     while (end < log.size() && !at(end).isForeign && at(end).published == at(base).published) {
       end++;
     }
+    if (random.nextInt(5) == 0) { // as if they had been restored
+      Origin origin = new Origin(1, 0, 2, random.nextInt(3));
+      ledger.offerTried((int) (end - base), origin, deferrals(base, end), at(base).published, now);
+      LongStream.range(base, end).forEach(this::mayExpireSincePublish);
+      return;
+    }
     ledger.offer(
         base,
         (int) (end - base),
@@ -250,6 +257,11 @@ final class KeyedChannel {
         (consumer, first, count) ->
             LongStream.range(first, first + count).forEach(each -> delivered(consumer, each, 1)));
     LongStream.range(base, end).forEach(this::mayExpire);
+  }
+
+  /** The delay of a requeue does not postpone the TTL. */
+  private void mayExpireSincePublish(long offset) {
+    at(offset).isDiscarded |= ttl > 0 && at(offset).published + ttl <= now;
   }
 
   private void mayExpire(long offset) {

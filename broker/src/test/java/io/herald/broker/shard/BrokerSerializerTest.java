@@ -313,7 +313,8 @@ class BrokerSerializerTest {
             empty(),
             false);
     var message =
-        new StoredMessage(1, 1, 0, "", empty(), "", "", 1, new byte[0], empty(), empty(), empty());
+        new StoredMessage(
+            1, 1, 0, "", empty(), "", "", 1, new byte[0], empty(), empty(), empty(), 0, 0);
     var sent = new TraceMessage.MessageTrace(message, List.of(trace));
     byte[] bytes = serializer.toBinary(sent);
     assertThat(new String(bytes, StandardCharsets.ISO_8859_1)).contains("gave_up");
@@ -342,7 +343,9 @@ class BrokerSerializerTest {
                   new byte[0],
                   empty(),
                   empty(),
-                  empty()),
+                  empty(),
+                  0,
+                  0),
               new ChannelTrace(
                   new ChannelName("c"),
                   ChannelTrace.State.IN_FLIGHT,

@@ -28,6 +28,8 @@ import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
@@ -250,13 +252,20 @@ final class RandomMessages {
       metadata = metadata.once(new DedupKey(random.nextLong(), random.nextLong()));
     }
     Headers headers = Headers.ofFirst(random.nextBoolean() ? "" : "{}");
+    Origins.Builder origins = new Origins.Builder();
+    if (random.nextBoolean()) {
+      origins.add(0, 1, new Origin(random.nextLong(1, 1L << 62), random.nextLong(1L << 42), 7, 3));
+    }
     Timestamps.Builder timestamps = new Timestamps.Builder();
     if (random.nextBoolean()) {
       timestamps.add(0, 1, random.nextLong(1, Long.MAX_VALUE));
     }
     metadata =
         metadata.with(
-            headers.withKey(random.nextBoolean() ? "" : "José", 1).with(timestamps.build()));
+            headers
+                .withKey(random.nextBoolean() ? "" : "José", 1)
+                .with(timestamps.build())
+                .with(origins.build()));
     return random.nextInt(3) == 0 ? metadata.to(new ChannelName("dead")) : metadata;
   }
 

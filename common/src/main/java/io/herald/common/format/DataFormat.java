@@ -14,12 +14,14 @@ public enum DataFormat {
   V5(5, "1.1"),
 
   /** A channel can reserve a connection on another node, to retry a message alone. */
-  V6(6, "1.1");
+  V6(6, "1.1"),
+  /** A restored message keeps its attempts and its publish time. */
+  V7(7, "1.1");
 
   /** The format of a node or a record that names none. */
   public static final DataFormat OLDEST = V4;
 
-  public static final DataFormat NEWEST = V6;
+  public static final DataFormat NEWEST = V7;
 
   private final int number;
   private final String release;

@@ -34,7 +34,8 @@ import java.util.Optional;
  *
  * @param node the node that stores it; null unless several nodes were queried
  * @param id the ID, as clients print it
- * @param timestamp when the broker stored it, in nanoseconds since 1970
+ * @param timestamp when a broker first stored it, in nanoseconds since 1970
+ * @param restoredAt when it was restored from a backup, if it was
  * @param publishedBy the address that sent it, or {@value #UNKNOWN}
  * @param publisherClientId the publisher's client ID, if it sent one
  * @param publisherIdentity the name under which the publisher authenticated, if it did
@@ -55,6 +56,7 @@ public record MessageResponse(
     long offset,
     Instant publishedAt,
     long timestamp,
+    @JsonInclude(NON_ABSENT) Optional<Instant> restoredAt,
     String publishedBy,
     @JsonInclude(NON_ABSENT) Optional<String> publisherClientId,
     @JsonInclude(NON_ABSENT) Optional<String> publisherIdentity,
@@ -87,7 +89,8 @@ public record MessageResponse(
         MessageId.partition(message.id()),
         MessageId.offset(message.id()),
         message.publishedAt(),
-        message.timestampNanos(),
+        message.publishedNanos(),
+        Optional.of(message.storedAt()).filter(any -> message.originNanos() != 0),
         message.publishedBy().isEmpty() ? UNKNOWN : message.publishedBy(),
         message.publisherClientId(),
         message.publisherIdentity(),
@@ -100,6 +103,11 @@ public record MessageResponse(
         text.encoding(),
         isCut,
         message.match());
+  }
+
+  /** The time by which searches find and order it. */
+  Instant storedAt() {
+    return restoredAt.orElse(publishedAt);
   }
 
   /** The approximate number of characters in the parts whose size clients control. */

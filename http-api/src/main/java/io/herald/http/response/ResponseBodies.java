@@ -195,14 +195,14 @@ public final class ResponseBodies {
       Optional<Instant> next =
           Stream.concat(nextTo.stream(), other.nextTo.stream()).max(Comparator.naturalOrder());
       List<MessageResponse> all = new ArrayList<>(join(messages, other.messages));
-      next.ifPresent(time -> all.removeIf(hit -> !hit.publishedAt().isAfter(time)));
-      all.sort(Comparator.comparingLong(MessageResponse::timestamp).reversed());
+      next.ifPresent(time -> all.removeIf(hit -> !hit.storedAt().isAfter(time)));
+      all.sort(Comparator.comparing(MessageResponse::storedAt).reversed());
       List<MessageResponse> page = new ArrayList<>();
       long size = 0;
       for (MessageResponse hit : all) {
         boolean isFull = page.size() >= limit || size >= MessageQuery.TOTAL_BYTES;
-        if (isFull && hit.timestamp() < page.get(page.size() - 1).timestamp()) {
-          next = Optional.of(hit.publishedAt());
+        if (isFull && hit.storedAt().isBefore(page.get(page.size() - 1).storedAt())) {
+          next = Optional.of(hit.storedAt());
           break;
         }
         page.add(hit);
@@ -217,7 +217,7 @@ public final class ResponseBodies {
           topic,
           isComplete && other.isComplete,
           join(messages, other.messages).stream()
-              .sorted(Comparator.comparingLong(MessageResponse::timestamp))
+              .sorted(Comparator.comparing(MessageResponse::storedAt))
               .toList(),
           join(lookedAt, other.lookedAt),
           Optional.empty());

@@ -575,6 +575,7 @@ nsqd:
       once: string A deduplication key of up to 128 characters. With `layout=full`, one of letters, digits, dots, dashes and underscores also appears in the `published_by` of the messages.
       partition?: 0..1024=0 The partition, which must exist; 1024 is the overflow.
       layout?: enum(plain,full,dead_letters)=plain With `full`, messages also have due times, partition keys and headers. `dead_letters` is the same for dead letters that can be redriven. It allows no `channel`, and the caller must be allowed to use the topics that the dead letters name.
+      origins?: boolean=false Whether each message ends with when it was first stored in nanoseconds (8 bytes), when its TTL began in milliseconds or 0 (8 bytes), its attempts (2 bytes) and its failures (2 bytes). It needs another layout than `plain`, and gets 503 until data format 7 is on.
     body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. Unless the layout is `plain`, each body is followed by a due time in milliseconds (8 bytes), a partition key and headers as JSON, the last two each after its size (2 bytes). A request has at most 1 MiB plus one message, and 16,384 messages.'}
     returnsHeaders: {Herald-Message-Id: MessageId The ID of the first message.}
     errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: DIFFERENT_STORE, 413: BODY_TOO_BIG}
@@ -1133,6 +1134,7 @@ schemas:
     extends: [Message, OfPartition]
     fields:
       offset: int64
+      restored_at?: time When it was restored from a backup. Searches and seeks then use this time.
       published_by: string The publisher's address, or `unknown`.
       publisher_client_id?: string The publisher's client ID, or the service name of an OTLP record.
       publisher_identity?: string The name under which the publisher authenticated.
@@ -1865,6 +1867,7 @@ schemas:
       site_id: string The same on all nodes that share the store.
       max_msg_size: integer In bytes.
       disks: ImportDisk[] The disks that may receive a message; none with Cassandra.
+      keeps_origins: boolean Whether `POST /import/messages` accepts `origins`.
   ImportDisk:
     fields:
       name: string

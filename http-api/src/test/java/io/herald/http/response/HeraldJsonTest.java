@@ -46,7 +46,7 @@ class HeraldJsonTest {
     byte[] body = piece.repeat(10_000).getBytes(StandardCharsets.UTF_8);
     var message =
         new StoredMessage(
-            1, 1, 0, "", empty(), "", "", body.length, body, empty(), empty(), empty());
+            1, 1, 0, "", empty(), "", "", body.length, body, empty(), empty(), empty(), 0, 0);
     assertThat(HeraldJson.write(MessageResponse.of(message)).length)
         .isLessThan(3 * body.length + 500);
   }
@@ -66,7 +66,9 @@ class HeraldJsonTest {
             new byte[] {'<'},
             empty(),
             empty(),
-            empty());
+            empty(),
+            0,
+            0);
     assertThat(HeraldJson.text(List.of(MessageResponse.of(message), ">\u2028é")))
         .contains("\"h\":\"&\"", "\"body\":\"<\"")
         .endsWith("\"\\u003e\\u2028é\"]");
@@ -87,7 +89,9 @@ class HeraldJsonTest {
             "<o 2é".getBytes(StandardCharsets.UTF_8),
             empty(),
             empty(),
-            empty());
+            empty(),
+            0,
+            0);
     Trace trace =
         new Trace(
             new TopicName("orders"),

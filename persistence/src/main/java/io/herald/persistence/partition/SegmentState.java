@@ -120,6 +120,7 @@ public record SegmentState(
 
     private static final int DEFERRAL_BYTES = 16;
     private static final int TIMESTAMP_RUN_BYTES_MAX = 20; // three varints
+    private static final int ORIGIN_RUN_BYTES_MAX = 36; // six varints
 
     /**
      * An upper bound on the bytes that precede an event's messages, not counting message headers.
@@ -145,6 +146,7 @@ public record SegmentState(
         headerBytes += 3 * Integer.BYTES + run.key().getBytes(StandardCharsets.UTF_8).length;
       }
       headerBytes += (long) TIMESTAMP_RUN_BYTES_MAX * headers.timestamps().runs().size();
+      headerBytes += (long) ORIGIN_RUN_BYTES_MAX * headers.origins().runs().size();
       return HEAD_BYTES_MAX + framing + bodyBytes + headerBytes;
     }
 
@@ -324,9 +326,10 @@ public record SegmentState(
        *   headers         count { offset delta   JSON }
        *   partition keys  count { offset - end of previous run   messages   key }
        *   timestamps      count { offset - end of previous run   messages   timestamp delta (signed) }
+       *   origins         see PackedMessages; since data format 7
        * </pre>
        *
-       * <p>Each of the last three sections is omitted if it and all later sections are empty.
+       * <p>Each of the last four sections is omitted if it and all later sections are empty.
        */
       static final class BatchMetadataCodec {
         private static final int RUN_BYTES = 2; // minimum encoded size
@@ -358,11 +361,15 @@ public record SegmentState(
             out.text(entry.getValue());
             before = entry.getKey();
           }
-          if (!headers.keys().isEmpty() || !headers.timestamps().isEmpty()) {
+          boolean hasOrigins = !headers.origins().isEmpty();
+          if (!headers.keys().isEmpty() || !headers.timestamps().isEmpty() || hasOrigins) {
             PackedMessages.writeKeys(headers.keys(), baseOffset, out);
           }
-          if (!headers.timestamps().isEmpty()) {
+          if (!headers.timestamps().isEmpty() || hasOrigins) {
             PackedMessages.writeTimestamps(headers.timestamps(), baseOffset, out);
+          }
+          if (hasOrigins) {
+            PackedMessages.writeOrigins(headers.origins(), baseOffset, out);
           }
         }
 
@@ -383,9 +390,12 @@ public record SegmentState(
           PartitionKeys keys =
               in.isAtEnd() ? PartitionKeys.NONE : PackedMessages.readKeys(in, baseOffset, messages);
           Headers all = new Headers(headers, keys);
+          if (!in.isAtEnd()) {
+            all = all.with(PackedMessages.readTimestamps(in, baseOffset, messages));
+          }
           return in.isAtEnd()
               ? all
-              : all.with(PackedMessages.readTimestamps(in, baseOffset, messages));
+              : all.with(PackedMessages.readOrigins(in, baseOffset, messages));
         }
 
         private static void encode(BatchMetadata.Publishers publishers, VarintWriter out) {

@@ -4,6 +4,8 @@ import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.message.PartitionKeys;
 import io.herald.protocol.message.Timestamps;
 import java.nio.ByteBuffer;
@@ -21,6 +23,7 @@ import java.util.Arrays;
  */
 public final class PackedMessages {
   private static final int KEY_RUN_BYTES = 4; // minimum encoded size
+  private static final int ORIGIN_RUN_BYTES = 6; // minimum encoded size
   private static final int TIMESTAMP_RUN_BYTES = 3; // minimum encoded size
 
   private PackedMessages() {}
@@ -227,5 +230,52 @@ public final class PackedMessages {
       timestamps.add(from, end, nanos);
     }
     return timestamps.build();
+  }
+
+  /**
+   * Writes the origins of restored messages. Both times are differences from the previous run.
+   *
+   * <pre>
+   *   count { offset - end of previous run   messages   publish time (ns, signed)
+   *           start of the TTL (ms, signed)   attempts   failures }
+   * </pre>
+   */
+  public static void writeOrigins(Origins origins, long baseOffset, VarintWriter out) {
+    out.unsigned(origins.runs().size());
+    long end = baseOffset;
+    long nanos = 0;
+    long millis = 0;
+    for (Origins.Run run : origins.runs()) {
+      out.unsigned(run.from() - end);
+      out.unsigned(run.to() - run.from());
+      out.signed(run.first().publishedNanos() - nanos);
+      out.signed(run.first().ttlFromMillis() - millis);
+      out.unsigned(run.first().attempts());
+      out.unsigned(run.first().failures());
+      end = run.to();
+      nanos = run.first().publishedNanos();
+      millis = run.first().ttlFromMillis();
+    }
+  }
+
+  /** Reads the output of {@link #writeOrigins}, and throws if a run is outside the batch. */
+  public static Origins readOrigins(VarintReader in, long baseOffset, int count) {
+    Origins.Builder origins = new Origins.Builder();
+    long end = baseOffset;
+    long nanos = 0;
+    long millis = 0;
+    for (int runs = in.count(ORIGIN_RUN_BYTES); runs > 0; runs--) {
+      long from = end + Math.min(in.unsigned(), count + 1L);
+      end = from + Math.min(in.unsigned(), count + 1L);
+      if (from < baseOffset || end - baseOffset > count) {
+        throw new IllegalArgumentException("an origin refers to messages outside the batch");
+      }
+      nanos += in.signed();
+      millis += in.signed();
+      int attempts = (int) Math.min(in.unsigned(), Integer.MAX_VALUE);
+      int failures = (int) Math.min(in.unsigned(), Integer.MAX_VALUE);
+      origins.add(from, end, new Origin(nanos, millis, attempts, failures));
+    }
+    return origins.build();
   }
 }

@@ -109,8 +109,8 @@ final class DataDirectoryTest {
     String reason =
         "data directory %s has format %d, but this release reads ".formatted(path, found)
             + (found < 3
-                ? "formats 3 to 6: start with an empty --data-path, or with the release that wrote it"
-                : "up to 6. It comes from a later release of Herald: use that release or a newer one");
+                ? "formats 3 to 7: start with an empty --data-path, or with the release that wrote it"
+                : "up to 7. It comes from a later release of Herald: use that release or a newer one");
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
         .hasMessage(reason);

@@ -13,6 +13,8 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.protocol.message.Origins;
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.message.Timestamps;
 import io.herald.protocol.name.ChannelName;
 import java.io.ByteArrayOutputStream;
@@ -83,6 +85,40 @@ class MessagesSerializerTest {
     Timestamps times = Timestamps.ofOption("1795685400000000000,-5", 2);
     assertRoundTrip(Headers.NONE.with(times).shifted(7000));
     assertRoundTrip(json.withKey("José", 2).with(times).shifted(7000));
+    assertRoundTrip(Headers.NONE.with(origins()).shifted(7000));
+    assertRoundTrip(json.withKey("José", 2).with(origins()).with(times).shifted(7000));
+  }
+
+  private static Origins origins() {
+    Origins.Builder origins = new Origins.Builder();
+    origins.add(0, 1, new Origin(1_600_000_000_000_000_007L, 1_600_000_000_000L, 65_535, 3));
+    origins.add(1, 2, new Origin(1_500_000_000_000_000_000L, 0, 0, 0));
+    return origins.build();
+  }
+
+  @Test
+  void theEncodingOfOriginsMatchesItsGoldenFile() throws IOException {
+    byte[] golden = GoldenFile.bytes("partition", "MessagesWithOrigins");
+    BatchMetadata known = batchOf().metadata();
+    Headers headers = Headers.NONE.with(origins()).shifted(7000);
+    MessageBatch batch =
+        batch()
+            .with(new BatchMetadata(known.publishers(), known.keys(), known.audience(), headers));
+    assertThat(HexFormat.of().formatHex(serializer.toBinary(new MessagesAppended(batch))))
+        .isEqualTo(HexFormat.of().formatHex(golden));
+    assertSame(((MessagesAppended) serializer.fromBinary(golden, MANIFEST)).batch(), batch);
+  }
+
+  /** Compaction stores parts of batches. */
+  @Test
+  void aPartOfABatchKeepsItsOrigins() {
+    Origins.Builder origins = new Origins.Builder();
+    origins.add(0, 2, new Origin(100, 5, 2, 1));
+    origins.add(2, 3, new Origin(102, 5, 2, 1));
+
+    Origins part = Headers.NONE.with(origins.build()).shifted(10).within(11, 20).origins();
+
+    assertThat(part.runs()).containsExactly(new Origins.Run(11, 13, new Origin(101, 5, 2, 1)));
   }
 
   private void assertRoundTrip(Headers headers) throws IOException {

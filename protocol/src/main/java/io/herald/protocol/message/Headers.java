@@ -29,12 +29,14 @@ import java.util.regex.Pattern;
  * @param jsonByOffset the headers by offset, omitting messages that have none
  * @param keys the partition keys that the publishers specified
  * @param timestamps the timestamps that the publishers specified
+ * @param origins the publish times and attempts of restored messages
  * @param sizeBytes approximate memory usage
  */
 public record Headers(
     NavigableMap<Long, String> jsonByOffset,
     PartitionKeys keys,
     Timestamps timestamps,
+    Origins origins,
     int sizeBytes) {
   public static final Headers NONE = new Headers(Collections.emptyNavigableMap());
 
@@ -118,6 +120,7 @@ public record Headers(
         jsonByOffset,
         keys,
         Timestamps.NONE,
+        Origins.NONE,
         jsonByOffset.values().stream().mapToInt(json -> OVERHEAD_BYTES + json.length()).sum()
             + keys.sizeBytes());
   }
@@ -148,7 +151,7 @@ public record Headers(
       return this;
     }
     PartitionKeys all = new PartitionKeys(List.of(new PartitionKeys.Run(0, count, key)));
-    return new Headers(jsonByOffset, all, timestamps, sizeBytes + all.sizeBytes());
+    return new Headers(jsonByOffset, all, timestamps, origins, sizeBytes + all.sizeBytes());
   }
 
   /** These headers and keys, with other timestamps. */
@@ -156,10 +159,18 @@ public record Headers(
     return all.isEmpty() && timestamps.isEmpty()
         ? this
         : new Headers(
-            jsonByOffset, keys, all, sizeBytes - timestamps.sizeBytes() + all.sizeBytes());
+            jsonByOffset, keys, all, origins, sizeBytes - timestamps.sizeBytes() + all.sizeBytes());
   }
 
-  /** Whether no message has headers, a partition key or its own timestamp. */
+  /** These headers, keys and timestamps, with other origins. */
+  public Headers with(Origins all) {
+    return all.isEmpty() && origins.isEmpty()
+        ? this
+        : new Headers(
+            jsonByOffset, keys, timestamps, all, sizeBytes - origins.sizeBytes() + all.sizeBytes());
+  }
+
+  /** Whether no message has headers, a partition key, its own timestamp or an origin. */
   public boolean isEmpty() {
     return sizeBytes == 0; // called for every message
   }
@@ -182,7 +193,8 @@ public record Headers(
     Headers some =
         new Headers(
                 new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to))
-            .with(timestamps.within(from, to));
+            .with(timestamps.within(from, to))
+            .with(origins.within(from, to));
     return some.isEmpty() ? NONE : some;
   }
 
@@ -201,6 +213,7 @@ public record Headers(
     private final NavigableMap<Long, String> jsonByOffset = new TreeMap<>();
     private PartitionKeys.Builder keys; // null until a message has a key
     private Timestamps.Builder timestamps; // null until a message has one
+    private Origins.Builder origins; // null until a message has one
     private int jsonBytes;
 
     /** Adds headers and keys, with {@code distance} added to each offset. */
@@ -209,7 +222,11 @@ public record Headers(
         return;
       }
       more.jsonByOffset.forEach((offset, json) -> jsonByOffset.put(offset + distance, json));
-      jsonBytes += more.sizeBytes - more.keys.sizeBytes() - more.timestamps.sizeBytes();
+      jsonBytes +=
+          more.sizeBytes
+              - more.keys.sizeBytes()
+              - more.timestamps.sizeBytes()
+              - more.origins.sizeBytes();
       for (PartitionKeys.Run run : more.keys.runs()) {
         keys = keys == null ? new PartitionKeys.Builder() : keys;
         keys.add(run.from() + distance, run.to() + distance, run.key());
@@ -218,12 +235,19 @@ public record Headers(
         timestamps = timestamps == null ? new Timestamps.Builder() : timestamps;
         timestamps.add(run.from() + distance, run.to() + distance, run.firstNanos());
       }
+      if (!more.origins.isEmpty()) {
+        origins = origins == null ? new Origins.Builder() : origins;
+        more.origins
+            .runs()
+            .forEach(run -> origins.add(run.from() + distance, run.to() + distance, run.first()));
+      }
     }
 
     public int sizeBytes() {
       return jsonBytes
           + (keys == null ? 0 : keys.sizeBytes())
-          + (timestamps == null ? 0 : timestamps.sizeBytes());
+          + (timestamps == null ? 0 : timestamps.sizeBytes())
+          + (origins == null ? 0 : origins.sizeBytes());
     }
 
     /** The collected headers and keys; the builder must not be used afterward. */
@@ -235,6 +259,7 @@ public record Headers(
               jsonByOffset,
               keys == null ? PartitionKeys.NONE : keys.build(),
               timestamps == null ? Timestamps.NONE : timestamps.build(),
+              origins == null ? Origins.NONE : origins.build(),
               sizeBytes);
     }
   }

@@ -1,5 +1,6 @@
 package io.herald.protocol.message;
 
+import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -154,10 +155,20 @@ public record MessageBatch(
 
   /**
    * When a message became deliverable, in milliseconds since the epoch: its publish time or, if it
-   * was deferred, its due time.
+   * was deferred, its due time. Its TTL begins then, which for a restored message may have been
+   * before the restore.
    */
   public long deliverableMillis(long offset) {
-    return Math.max(publishedMillis(), deferrals.dueMillisOf(offset));
+    Origin origin = origin(offset);
+    return origin != null && origin.ttlFromMillis() > 0
+        ? origin.ttlFromMillis()
+        : Math.max(publishedMillis(), deferrals.dueMillisOf(offset));
+  }
+
+  /** The past of a restored message; null for any other. */
+  public Origin origin(long offset) {
+    Origins all = metadata.headers().origins();
+    return all.isEmpty() ? null : all.of(offset);
   }
 
   public boolean contains(long offset) {
