@@ -52,6 +52,8 @@ backup:
   url: "" # s3://bucket/prefix; empty = no backup
   endpoint: "" # empty = Amazon S3
   secret: "" # has variables such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION
+  sse: "" # server-side encryption: s3 or kms; empty = the bucket's default
+  sseKmsKey: ""
   interval: "" # between two points; empty = 5s
   keep: "" # how far back it can be restored; empty = as before, or 7d
 

@@ -69,9 +69,9 @@ spec:
         # The pods instead of the Service: a frozen site is not ready, but must give its final point.
         - --server={{ join "," $servers }}
         - --metrics-address=:9100
-        {{- range $flag, $value := pick .Values.backup "endpoint" "interval" "keep" }}
+        {{- range $flag, $value := pick .Values.backup "endpoint" "interval" "keep" "sse" "sseKmsKey" }}
         {{- if $value }}
-        - {{ printf "--%s=%s" $flag $value | quote }}
+        - {{ printf "--%s=%s" (kebabcase $flag) $value | quote }}
         {{- end }}
         {{- end }}
         {{- if $hasCa }}

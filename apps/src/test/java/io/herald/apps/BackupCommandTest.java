@@ -3,6 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.ByteArrayOutputStream;
@@ -19,6 +20,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** {@code herald backup} of a node with clients, and {@code herald restore}. */
 class BackupCommandTest {
@@ -154,6 +157,52 @@ class BackupCommandTest {
     String target = "--data-path=" + directory.resolve("new");
     assertThat(run("restore", file.toString(), target)).contains("it is truncated");
     assertThat(run("restore", file + "s", target)).contains("does not exist");
+  }
+
+  @Test
+  void anEmptyMountPointIsNoNewDestination() throws Exception {
+    Path mount = Files.createDirectory(directory.resolve("mount"));
+    NodeUnderTest node = new NodeUnderTest(directory.resolve("data"));
+    try {
+      String server = "--server=" + node.running().http();
+      node.herald("backup", mount.toString());
+      Files.move(mount, directory.resolve("disk"));
+      Files.createDirectory(mount);
+
+      assertThat(run("backup", mount.toString(), server)).contains("is now empty. Mount it");
+      assertThat(mount).isEmptyDirectory();
+      Files.createFile(mount.resolve(".herald-archive"));
+      assertThat(run("backup", mount.toString(), server)).isEmpty();
+    } finally {
+      node.stop();
+    }
+  }
+
+  @Test
+  void oneOfSeveralIndependentNodesIsNoCompleteBackup() throws Exception {
+    Path file = directory.resolve("today");
+    NodeUnderTest node = new NodeUnderTest(directory.resolve("data"));
+    try {
+      String servers =
+          "--server=%s,%s"
+              .formatted(node.running().http(), "127.0.0.1:" + FreePort.onLoopback().getPort());
+
+      assertThat(run("backup", file.toString(), servers))
+          .contains("each node has its own messages");
+      assertThat(file).doesNotExist();
+    } finally {
+      node.stop();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "s3://bucket, --sse=yes, --sse must be",
+    "s3://bucket, --sse-kms-key=k, also needs --sse=kms",
+    "backups/, --sse=s3, a directory is not encrypted"
+  })
+  void encryptionThatWouldBeIgnoredIsRejected(String destination, String option, String reason) {
+    assertThat(run("backup", destination, "--list", option)).contains(reason);
   }
 
   /** Returns a command's error output; empty if it succeeds. */

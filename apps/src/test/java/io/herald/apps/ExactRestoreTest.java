@@ -4,7 +4,7 @@ import static io.herald.apps.NodeUnderTest.next;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.herald.config.ArchiveSettings;
+import io.herald.config.Settings;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Restore;
 import io.herald.testkit.Await;
@@ -62,7 +62,7 @@ class ExactRestoreTest {
     }
     node.post("/channel/config?topic=t&channel=work&max-attempts=4");
     try (Destination source =
-            Destination.open(ArchiveSettings.forReading(destination.toString(), "", false));
+            Destination.open(Settings.ofFlags("--archive=" + destination.toString()).archive());
         Restore restore = openStandby(source)) {
       consume(source, restore);
     }

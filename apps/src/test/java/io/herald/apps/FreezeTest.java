@@ -90,6 +90,8 @@ class FreezeTest {
     assertThat(directory.resolve("data").toFile().list()).isSubsetOf(DataDirectory.NAMES);
     assertThat(node.get(503, "/ready").toString()).contains(REJECTION);
     assertThat(node.herald(List.of(4), "status")).contains("The site is frozen.");
+    assertThat(node.text("/metrics"))
+        .contains("\nherald_site_frozen 1", "\nherald_site_superseded 0");
     expectRejections();
     node.post("/cluster/freeze");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
@@ -100,6 +102,7 @@ class FreezeTest {
     node.restart();
     node.get("/ready");
     node.publish("t", "accepted");
+    assertThat(node.text("/metrics")).contains("\nherald_site_frozen 0");
   }
 
   private void expectRejections() throws Exception {

@@ -100,11 +100,6 @@ public record ArchiveSettings(
    */
   public record Bucket(String name, String prefix) {}
 
-  /** The settings that locate an archive, which are all that a reader needs. */
-  public static ArchiveSettings forReading(String archive, String endpoint, boolean virtualHost) {
-    return new ArchiveSettings(archive, endpoint, virtualHost, true, Encryption.NONE, "", 0);
-  }
-
   private static boolean isHttp(String text) {
     try {
       URI url = new URI(text);

@@ -17,6 +17,7 @@ import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import java.io.IOException;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -78,11 +79,7 @@ final class ClusterRoutes {
     routes
         .addOwn("GET", "/cluster", MONITOR_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
-        .addOwn(
-            "POST",
-            "/cluster/freeze",
-            ADMIN_NODE,
-            exchange -> node.freeze(exchange.query().isTrue("superseded")))
+        .addOwn("POST", "/cluster/freeze", ADMIN_NODE, exchange -> freeze(exchange, node))
         .addOwn(
             "POST",
             "/cluster/unfreeze",
@@ -101,6 +98,13 @@ final class ClusterRoutes {
   private record Ready(boolean ready, SortedMap<String, String> problems) {}
 
   private record Alive(boolean alive, SortedMap<String, String> problems) {}
+
+  private static CompletionStage<Done> freeze(Exchange exchange, NodeStatus node) {
+    return exchange.query().isTrue("superseded")
+        ? node.supersede(
+            exchange.idHeader("Herald-Promotion").map(HexFormat::fromHexDigitsToLong).orElse(0L))
+        : node.freeze();
+  }
 
   private static CompletionStage<Done> drain(Exchange exchange, NodeStatus node) {
     Optional<String> until = exchange.query().find("until");

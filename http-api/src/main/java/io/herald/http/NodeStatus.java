@@ -93,8 +93,10 @@ public interface NodeStatus {
    * Records that a backup of all topics has been stored. Throws or fails with an HttpError.
    *
    * @param interval how often a continuous backup stores a point; zero for a single backup
+   * @param destination identifies the directory that has the backup
    */
-  CompletionStage<Done> backupStored(long beganMillis, Duration interval);
+  CompletionStage<Done> backupStored(
+      long beganMillis, Duration interval, Optional<String> destination);
 
   /** Records that backups are no longer in use. Fails like {@link #backupStored}. */
   CompletionStage<Done> forgetBackups();
@@ -102,10 +104,16 @@ public interface NodeStatus {
   /**
    * Starts to freeze the site, unless that has been done, and waits a few seconds for the freeze to
    * complete. Throws or fails with an HttpError that says what is pending, or why it cannot start.
-   *
-   * @param isSuperseded whether a standby has been promoted
    */
-  CompletionStage<Done> freeze(boolean isSuperseded);
+  CompletionStage<Done> freeze();
+
+  /**
+   * Like {@link #freeze}, because a standby has been promoted. Fails if an operator has unfrozen
+   * the site despite that promotion.
+   *
+   * @param promotion identifies it; 0 if it is unknown
+   */
+  CompletionStage<Done> supersede(long promotion);
 
   /**
    * Ends or cancels a freeze on all reachable nodes. Fails like {@link #freeze}, and for a

@@ -349,7 +349,8 @@ public final class NsqdRoutes implements HttpSite {
     }
     Optional<Duration> interval =
         query.duration("interval", Duration.ofMillis(1), Duration.ofDays(365));
-    return status.backupStored(began, interval.orElse(Duration.ZERO));
+    return status.backupStored(
+        began, interval.orElse(Duration.ZERO), exchange.idHeader("Herald-Destination"));
   }
 
   /** The routes, which also authorize requests that are forwarded to other nodes. */

@@ -129,7 +129,8 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
+  public CompletionStage<Done> backupStored(
+      long beganMillis, Duration interval, Optional<String> destination) {
     return forgetBackups();
   }
 
@@ -139,13 +140,18 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public CompletionStage<Done> freeze(boolean isSuperseded) {
+  public CompletionStage<Done> supersede(long promotion) {
+    return freeze();
+  }
+
+  @Override
+  public CompletionStage<Done> freeze() {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
   @Override
   public CompletionStage<Done> unfreeze(boolean isConfirmed) {
-    return freeze(false);
+    return freeze();
   }
 
   @Override

@@ -107,9 +107,11 @@ record LocalNodeStatus(
   }
 
   @Override
-  public CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
+  public CompletionStage<Done> backupStored(
+      long beganMillis, Duration interval, Optional<String> destination) {
     return withHttpError(
-        site.orElseThrow(LocalNodeStatus::noBackups).backupStored(beganMillis, interval));
+        site.orElseThrow(LocalNodeStatus::noBackups)
+            .backupStored(beganMillis, interval, destination));
   }
 
   @Override
@@ -122,8 +124,13 @@ record LocalNodeStatus(
   }
 
   @Override
-  public CompletionStage<Done> freeze(boolean isSuperseded) {
-    return withHttpError(site.orElseThrow(this::cannotFreeze).freeze(isSuperseded));
+  public CompletionStage<Done> freeze() {
+    return withHttpError(site.orElseThrow(this::cannotFreeze).freeze());
+  }
+
+  @Override
+  public CompletionStage<Done> supersede(long promotion) {
+    return withHttpError(site.orElseThrow(this::cannotFreeze).supersede(promotion));
   }
 
   @Override
@@ -135,7 +142,11 @@ record LocalNodeStatus(
     return request.exceptionallyCompose(
         failure -> {
           if (HttpError.rootOf(failure) instanceof Rejection rejection) {
-            int status = rejection.reason() == Rejection.Reason.CONFIRMATION_REQUIRED ? 409 : 503;
+            int status =
+                switch (rejection.reason()) {
+                  case CONFIRMATION_REQUIRED, PROMOTION_OVERRULED -> 409;
+                  case NOT_AVAILABLE, FREEZE_PENDING, UNFREEZE_PENDING -> 503;
+                };
             throw new HttpError(status, rejection.reason().name(), rejection.getMessage());
           }
           return request;

@@ -188,6 +188,10 @@ public final class NodeCore {
     ports.onServing();
     List<TopicName> stored = List.of();
     if (isShared()) {
+      site.ifPresent(
+          state ->
+              awaitOthers(
+                  "learning whether the site is frozen", state.whenKnown(), store.recoveryLimit()));
       runTopics();
       stored = await("reading the stored topics", shutdown.unlessEnded(broker.topicsAtStart()));
     }

@@ -36,10 +36,10 @@ import javax.net.ssl.SSLException;
  */
 public final class NodeClient {
   /** The timeout for connecting and for queries. */
-  private static final Duration TIMEOUT = Duration.ofSeconds(10);
+  public static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   /** The read timeout for streamed responses, equal to the node's idle connection timeout. */
-  private static final Duration STREAM_TIMEOUT = Duration.ofMinutes(5);
+  public static final Duration STREAM_TIMEOUT = Duration.ofMinutes(5);
 
   /**
    * The JDK's error message for a connection to 127.0.0.1 in an IPv6-only container. It is matched
@@ -71,6 +71,8 @@ public final class NodeClient {
   private final Secret token;
   private int current; // the index of the node that was reached last
   private boolean hasConnected;
+  private boolean hasResponded;
+  private Boolean sharesStore; // null until a node has said so
   private boolean wasAccepted;
   private boolean hasWaitedForLimit;
 
@@ -79,6 +81,15 @@ public final class NodeClient {
     this.nodes = nodes;
     this.tls = tls;
     this.token = token;
+  }
+
+  /** Another client for the same nodes, for another thread. */
+  public NodeClient copy() {
+    return new NodeClient(nodes, tls, token);
+  }
+
+  public int nodeCount() {
+    return nodes.size();
   }
 
   public HostPort node() {
@@ -125,6 +136,11 @@ public final class NodeClient {
 
   public JsonNode change(RequestTarget target) throws NodeException {
     return change(target, new byte[0]);
+  }
+
+  /** Sends a POST that a healthy node answers within a few seconds. */
+  public JsonNode changeQuickly(RequestTarget target) throws NodeException {
+    return json(send(target, "POST", new byte[0], TIMEOUT));
   }
 
   public JsonNode change(RequestTarget target, byte[] body) throws NodeException {
@@ -205,17 +221,21 @@ public final class NodeClient {
 
   /** Opens a streamed response; reading throws an IOException if it is truncated. */
   public InputStream open(RequestTarget target) throws NodeException {
-    try {
-      return request(target, "GET", new byte[0], STREAM_TIMEOUT).getInputStream();
-    } catch (IOException failure) {
-      throw new NodeException(problem(failure), failure);
-    }
+    return open(target, Optional.empty(), STREAM_TIMEOUT);
   }
 
-  /** Like {@link #open(RequestTarget)}, for a POST that changes nothing. */
-  public InputStream open(RequestTarget target, byte[] body) throws NodeException {
+  /**
+   * Like {@link #open(RequestTarget)}.
+   *
+   * @param body present for a POST that changes nothing
+   * @param silenceMax how long the node may send nothing
+   */
+  public InputStream open(RequestTarget target, Optional<byte[]> body, Duration silenceMax)
+      throws NodeException {
     try {
-      return request(target, "POST", body, STREAM_TIMEOUT).getInputStream();
+      return request(
+              target, body.isPresent() ? "POST" : "GET", body.orElse(new byte[0]), silenceMax)
+          .getInputStream();
     } catch (IOException failure) {
       throw new NodeException(problem(failure), failure);
     }
@@ -226,7 +246,25 @@ public final class NodeClient {
     current = (current + 1) % nodes.size();
   }
 
+  /** After a temporary failure, the caller's retry goes to another node of a shared store. */
   private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
+      throws NodeException {
+    try {
+      return sendOnce(target, method, body, timeout);
+    } catch (NodeException failure) {
+      int failed = current;
+      if (nodes.size() > 1
+          && failure.isTemporary()
+          && hasResponded
+          && sharesStore()
+          && current == failed) {
+        useNextNode();
+      }
+      throw failure;
+    }
+  }
+
+  private byte[] sendOnce(RequestTarget target, String method, byte[] body, Duration timeout)
       throws NodeException {
     try {
       return answer(request(target, method, body, timeout).getInputStream());
@@ -235,9 +273,30 @@ public final class NodeClient {
     }
   }
 
+  /**
+   * Independent nodes have their own data, so a retry must stay with its node. False if unknown.
+   */
+  private boolean sharesStore() {
+    try {
+      if (sharesStore == null) {
+        JsonNode cluster =
+            json(sendOnce(RequestTarget.of("/cluster"), "GET", new byte[0], TIMEOUT));
+        sharesStore = !cluster.path("leader").asText().isEmpty();
+      }
+      return sharesStore;
+    } catch (NodeException unknown) {
+      return false;
+    }
+  }
+
   private HttpURLConnection request(
       RequestTarget target, String method, byte[] body, Duration timeout)
       throws IOException, NodeException {
+    if (nodes.size() > 1 && !hasResponded) {
+      // A node that hangs still accepts connections, and a POST that it has received may not be
+      // repeated.
+      connect(RequestTarget.of("/ping"), "GET", TIMEOUT).disconnect();
+    }
     HttpURLConnection request = connect(target, method, timeout);
     if (method.equals("POST")) {
       try (OutputStream out = request.getOutputStream()) {
@@ -248,6 +307,7 @@ public final class NodeClient {
     if (status < 0) {
       throw new NodeException(notHerald());
     }
+    hasResponded = true;
     wasAccepted |= status != HttpURLConnection.HTTP_UNAUTHORIZED;
     if (status != HttpURLConnection.HTTP_OK && status != MULTI_STATUS) {
       NodeException failure =
@@ -273,7 +333,10 @@ public final class NodeClient {
         return UrlDialer.exchange(
             new URL(url() + target),
             tls.map(context -> context.current().getSocketFactory()).orElse(null),
-            request -> connect(request, method, timeout));
+            request -> {
+              target.headers().forEach(request::setRequestProperty);
+              return connect(request, method, timeout);
+            });
       } catch (IOException unreachable) {
         if (tried == nodes.size()) {
           throw unreachable;

@@ -96,6 +96,11 @@ public final class NodeException extends Exception {
     return code.endsWith("FREEZE_PENDING");
   }
 
+  /** Whether an operator has unfrozen the site despite a promotion. */
+  public boolean isOverruled() {
+    return code.equals("PROMOTION_OVERRULED");
+  }
+
   /** Whether the node does not know if it has applied the request. */
   public boolean isOutcomeUnknown() {
     return status == 504;

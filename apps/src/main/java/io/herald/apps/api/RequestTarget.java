@@ -7,13 +7,15 @@ import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
-/** The path and query of a request. */
-public record RequestTarget(String text) {
+/** The path, the query and the special headers of a request. */
+public record RequestTarget(String text, Map<String, String> headers) {
   public static RequestTarget of(String path) {
-    return new RequestTarget(path);
+    return new RequestTarget(path, Map.of());
   }
 
   /** Adds a parameter, unless its value is null. */
@@ -27,7 +29,15 @@ public record RequestTarget(String text) {
             + separator
             + URLEncoder.encode(name, UTF_8)
             + "="
-            + URLEncoder.encode(value.toString(), UTF_8));
+            + URLEncoder.encode(value.toString(), UTF_8),
+        headers);
+  }
+
+  /** Adds a header. A node ignores one that it does not know, unlike a parameter. */
+  public RequestTarget withHeader(String name, String value) {
+    Map<String, String> all = new HashMap<>(headers);
+    all.put(name, value);
+    return new RequestTarget(text, Map.copyOf(all));
   }
 
   public RequestTarget withEach(String name, List<String> values) {

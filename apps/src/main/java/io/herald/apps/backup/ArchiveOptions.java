@@ -32,26 +32,39 @@ final class ArchiveOptions {
       description = "URL of an S3-compatible server.")
   private String endpoint = "";
 
-  @Option(
-      names = "--archive-virtual-host",
-      description = "Use virtual-host addressing (BUCKET.HOST/KEY) with that server.")
+  @Option(names = "--archive-virtual-host", description = S3Options.VIRTUAL_HOST)
   private boolean virtualHost;
+
+  @Option(
+      names = "--archive-chunked-encoding",
+      arity = "1",
+      paramLabel = "BOOL",
+      description = S3Options.CHUNKED_ENCODING)
+  private boolean chunkedEncoding = true;
+
+  @Option(names = "--archive-sse", paramLabel = "KIND", description = S3Options.SSE)
+  private String sse = "none";
+
+  @Option(names = "--archive-sse-kms-key", paramLabel = "KEY", description = S3Options.SSE_KMS_KEY)
+  private String sseKmsKey = "";
+
+  private S3Options s3() {
+    return new S3Options("--archive-", endpoint, virtualHost, chunkedEncoding, sse, sseKmsKey);
+  }
 
   private record Evicted(PartitionId partition, Segment segment) {}
 
   boolean isUsed() {
-    return !archive.isEmpty() || !endpoint.isEmpty() || virtualHost;
+    return !archive.isEmpty() || s3().isUsed();
   }
 
   /** Opens the archive for a restore; null if there is none. */
   RestoredArchive openToRestore() throws IOException {
-    ArchiveSettings settings = ArchiveSettings.forReading(archive, endpoint, virtualHost);
+    ArchiveSettings settings = s3().at(archive);
     if (!isUsed()) {
       return null;
     } else if (archive.isEmpty() || (archive.contains("://") && settings.bucket().isEmpty())) {
       throw new IOException("--archive must be a directory or s3://BUCKET/PREFIX");
-    } else if (!endpoint.isEmpty() && !DestinationOptions.isEndpoint(endpoint)) {
-      throw new IOException("--archive-endpoint must be an http:// or https:// URL");
     }
     return RestoredArchive.open(settings);
   }
@@ -83,8 +96,7 @@ final class ArchiveOptions {
       return true;
     }
     int bad = 0;
-    try (var objects =
-        new OfflineArchive(ArchiveSettings.forReading(archive, endpoint, virtualHost))) {
+    try (var objects = new OfflineArchive(settings())) {
       for (Evicted each : all) {
         bad += isIntact(objects, each.partition(), each.segment(), out) ? 0 : 1;
       }
@@ -95,6 +107,14 @@ final class ArchiveOptions {
             : "%d of %s cannot be read from the archive. Check --archive, or put the objects back. If they are permanently lost, start the node and run herald topic skip-lost"
                 .formatted(bad, segments));
     return bad == 0;
+  }
+
+  private ArchiveSettings settings() throws NodeException {
+    try {
+      return s3().at(archive);
+    } catch (IOException wrong) {
+      throw new NodeException(wrong.getMessage(), wrong);
+    }
   }
 
   private static boolean isIntact(

@@ -1,12 +1,12 @@
 package io.herald.apps.backup;
 
 import io.herald.apps.api.HttpOptions;
-import io.herald.apps.api.NodeClient;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.Human;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
+import io.herald.common.file.IoCallable;
 import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.backup.BackupStream;
 import io.herald.persistence.backup.ContinuousBackup;
@@ -174,15 +174,14 @@ public final class BackupCommand implements Callable<Integer> {
   }
 
   private void follow() throws IOException {
-    NodeClient client = node.client();
+    var site = new RemoteSite(node.client(), destinations.directory(location));
     StopSignals signals = StopSignals.install();
     Optional<MetricsServer> metrics = follow.serveMetrics();
-    try (Destination destination = destinations.create(location)) {
+    try (Destination destination = destinations.open(location)) {
       Duration every = interval == null ? INTERVAL_DEFAULT : interval;
-      var output = new FollowerOutput(destination.location(), every, client::useNextNode, err);
+      var output = new FollowerOutput(destination.location(), every, site::moveOn, err);
       var backup =
-          new ContinuousBackup(
-              new RemoteSite(client), destination, every, Optional.ofNullable(keep), output);
+          new ContinuousBackup(site, destination, every, Optional.ofNullable(keep), output);
       metrics.ifPresent(server -> output.addMetrics(server, backup));
       var stop = new StopRequest();
       signals.started(stop::request);
@@ -193,28 +192,47 @@ public final class BackupCommand implements Callable<Integer> {
   }
 
   private List<String> storePoint() throws IOException {
-    NodeClient client = node.client();
-    try (Destination destination = destinations.create(location)) {
-      var output = new FollowerOutput(destination.location(), Duration.ZERO, () -> {}, err);
-      return new ContinuousBackup(
-              new RemoteSite(client), destination, Duration.ZERO, Optional.ofNullable(keep), output)
-          .storeOne(BackupText.progress("saved", err), err::println);
+    var site = new RemoteSite(node.client(), destinations.directory(location));
+    try (Destination destination = destinations.open(location)) {
+      var output = new FollowerOutput(destination.location(), Duration.ZERO, any -> {}, err);
+      return fromAnyNode(
+          site,
+          () ->
+              new ContinuousBackup(
+                      site, destination, Duration.ZERO, Optional.ofNullable(keep), output)
+                  .storeOne(BackupText.progress("saved", err), err::println));
     }
   }
 
-  private List<String> storeFile() throws IOException, NodeException {
+  private <T> T fromAnyNode(RemoteSite site, IoCallable<T> attempt) throws IOException {
+    while (true) {
+      try {
+        T result = attempt.run();
+        site.omission().ifPresent(err::println);
+        return result;
+      } catch (IOException failure) {
+        if (!site.moveOn(failure)) {
+          throw failure;
+        }
+        err.println("retrying with the next node: " + FileErrors.describe(failure));
+      }
+    }
+  }
+
+  private List<String> storeFile() throws IOException {
+    var site = new RemoteSite(node.client(), Optional.empty());
     PointCheck.Result result;
     if (location.equals(DestinationOptions.STANDARD_STREAM)) {
-      result = download(out, Optional.empty());
+      site.waitPatiently(); // what has been written cannot be taken back
+      result = download(site, out, Optional.empty());
+      site.omission().ifPresent(err::println);
       if (out.checkError()) {
         throw new IOException("cannot write to standard output");
       }
     } else {
-      result = save(Path.of(location).toAbsolutePath());
+      result = fromAnyNode(site, () -> save(site, Path.of(location).toAbsolutePath()));
       if (topics.isEmpty() && result.damage().isEmpty()) {
-        new RemoteSite(node.client())
-            .reportStored(result.point().beganMillis(), Duration.ZERO)
-            .ifPresent(err::println);
+        site.reportStored(result.point().beganMillis(), Duration.ZERO).ifPresent(err::println);
       }
     }
     if (!topics.isEmpty()) {
@@ -224,9 +242,9 @@ public final class BackupCommand implements Callable<Integer> {
   }
 
   /** Saves the backup to a file that only the current user can read. */
-  private PointCheck.Result save(Path target) throws IOException, NodeException {
+  private PointCheck.Result save(RemoteSite from, Path target) throws IOException {
     if (FileStatus.of(target).filter(found -> !found.isRegularFile()).isPresent()) {
-      throw new NodeException(
+      throw new IOException(
           target + " is not a regular file; to write to it, use - and redirect the output");
     }
     Optional<String> site = siteOf(target);
@@ -235,7 +253,9 @@ public final class BackupCommand implements Callable<Integer> {
     try (var copy = FileChannel.open(unfinished, StandardOpenOption.WRITE)) {
       PointCheck.Result result =
           download(
-              Channels.newOutputStream(copy), site.filter(id -> !id.equals(Point.UNKNOWN_SITE)));
+              from,
+              Channels.newOutputStream(copy),
+              site.filter(id -> !id.equals(Point.UNKNOWN_SITE)));
       copy.force(true);
       Path name = target;
       if (site.isPresent() && !result.damage().isEmpty()) {
@@ -262,10 +282,11 @@ public final class BackupCommand implements Callable<Integer> {
     }
   }
 
-  private PointCheck.Result download(OutputStream copy, Optional<String> site)
-      throws IOException, NodeException {
+  private PointCheck.Result download(RemoteSite from, OutputStream copy, Optional<String> site)
+      throws IOException {
+    from.prepare();
     RequestTarget request = RequestTarget.of("/backup").withEach("topic", topics);
-    try (InputStream backup = node.client().open(request)) {
+    try (InputStream backup = from.open(request)) {
       var stream = new BackupStream(new BufferedInputStream(copying(backup, copy)));
       if (site.filter(earlier -> !earlier.equals(stream.site())).isPresent()) {
         throw new IOException(

@@ -2,10 +2,10 @@ package io.herald.apps.backup;
 
 import io.herald.common.file.FileStatus;
 import io.herald.config.ArchiveSettings;
-import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.backup.Destination;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Optional;
 import picocli.CommandLine.Option;
 
 /** The options with which a command reaches a backup in a directory or an S3 bucket. */
@@ -19,10 +19,25 @@ final class DestinationOptions {
       description = "URL of the S3-compatible server with the backup (default: $AWS_ENDPOINT_URL).")
   private String endpoint = "";
 
-  @Option(
-      names = "--virtual-host",
-      description = "Use virtual-host addressing (BUCKET.HOST/KEY) with that server.")
+  @Option(names = "--virtual-host", description = S3Options.VIRTUAL_HOST)
   private boolean virtualHost;
+
+  @Option(
+      names = "--chunked-encoding",
+      arity = "1",
+      paramLabel = "BOOL",
+      description = S3Options.CHUNKED_ENCODING)
+  private boolean chunkedEncoding = true;
+
+  @Option(names = "--sse", paramLabel = "KIND", description = S3Options.SSE)
+  private String sse = "none";
+
+  @Option(names = "--sse-kms-key", paramLabel = "KEY", description = S3Options.SSE_KMS_KEY)
+  private String sseKmsKey = "";
+
+  private S3Options s3() {
+    return new S3Options("--", endpoint, virtualHost, chunkedEncoding, sse, sseKmsKey);
+  }
 
   /** Whether a location is a bucket or a directory, as opposed to a file. */
   static boolean isDestination(String location) throws IOException {
@@ -32,29 +47,19 @@ final class DestinationOptions {
             || FileStatus.isDirectory(Path.of(location)));
   }
 
-  static boolean isEndpoint(String url) {
-    return url.matches("https?://[^/ @]+(/\\S*)?");
-  }
-
   Destination open(String location) throws IOException {
     return Destination.open(settings(location));
   }
 
-  /** Like {@link #open}, and creates a directory or marks an empty one as a destination. */
-  Destination create(String location) throws IOException {
-    ArchiveSettings settings = settings(location);
-    if (settings.directory().isPresent()) {
-      OfflineArchive.initialize(settings.directory().get());
-    }
-    return Destination.open(settings);
+  /** The directory, if the location is one. */
+  Optional<Path> directory(String location) throws IOException {
+    return settings(location).directory();
   }
 
   private ArchiveSettings settings(String location) throws IOException {
-    ArchiveSettings settings = ArchiveSettings.forReading(location, endpoint, virtualHost);
+    ArchiveSettings settings = s3().at(location);
     if (location.isEmpty() || (location.contains("://") && settings.bucket().isEmpty())) {
       throw new IOException("'" + location + "' is neither a path nor s3://BUCKET/PREFIX");
-    } else if (!endpoint.isEmpty() && !isEndpoint(endpoint)) {
-      throw new IOException("--endpoint must be an http:// or https:// URL");
     }
     return settings;
   }

@@ -14,24 +14,29 @@ import java.io.PrintStream;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 
 /** The log and the metrics of {@code herald backup --follow}. */
 final class FollowerOutput implements ContinuousBackup.Listener {
   private final String location;
   private final Duration interval;
-  private final Runnable beforeRetry;
+  private final Consumer<IOException> beforeRetry;
   private final PrintStream err;
   private final BackupText.Log log;
   private final AtomicLong points = new AtomicLong();
   private final AtomicLong failures = new AtomicLong();
+  private final AtomicLong repairs = new AtomicLong();
+  private final BackupText.Log fenceLog;
   private final AtomicLong addedBytes = new AtomicLong();
   private volatile int damagedLogs;
 
-  FollowerOutput(String location, Duration interval, Runnable beforeRetry, PrintStream err) {
+  FollowerOutput(
+      String location, Duration interval, Consumer<IOException> beforeRetry, PrintStream err) {
     this.location = location;
     this.interval = interval;
     this.beforeRetry = beforeRetry;
     this.err = err;
+    this.fenceLog = new BackupText.Log(err);
     this.log = new BackupText.Log(err);
   }
 
@@ -47,8 +52,12 @@ final class FollowerOutput implements ContinuousBackup.Listener {
     metrics.counter("herald_backup_follower_points", "Points stored.", points::get);
     metrics.counter(
         "herald_backup_follower_failures",
-        "Failed attempts at a point or at expiry.",
+        "Failed attempts at a point, an expiry or a freeze.",
         failures::get);
+    metrics.counter(
+        "herald_backup_follower_repairs",
+        "Points that have replaced objects that had vanished from the destination.",
+        repairs::get);
     metrics.counter("herald_backup_follower_written_bytes", "Bytes written.", addedBytes::get);
   }
 
@@ -62,6 +71,8 @@ final class FollowerOutput implements ContinuousBackup.Listener {
     points.incrementAndGet();
     addedBytes.addAndGet(point.addedBytes());
     damagedLogs = point.damage().size();
+    point.repair().ifPresent(log::print);
+    point.repair().ifPresent(any -> repairs.incrementAndGet());
     log.damaged(PointCheck.lines(point.damage()));
   }
 
@@ -77,7 +88,7 @@ final class FollowerOutput implements ContinuousBackup.Listener {
   public void failed(IOException failure, boolean isPermanent) {
     failures.incrementAndGet();
     log.failed("cannot store a point: " + FileErrors.describe(failure), isPermanent);
-    beforeRetry.run();
+    beforeRetry.accept(failure);
   }
 
   @Override
@@ -94,6 +105,12 @@ final class FollowerOutput implements ContinuousBackup.Listener {
   @Override
   public void freezing() {
     log.print("a standby has been promoted; freezing this site");
+  }
+
+  @Override
+  public void freezeFailed(IOException failure) {
+    failures.incrementAndGet();
+    fenceLog.failed("cannot freeze the site: " + FileErrors.describe(failure));
   }
 
   @Override

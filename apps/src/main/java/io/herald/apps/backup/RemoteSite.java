@@ -3,19 +3,127 @@ package io.herald.apps.backup;
 import io.herald.apps.api.NodeClient;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
+import io.herald.apps.text.TextTable;
+import io.herald.common.file.FileStatus;
 import io.herald.common.text.GoDuration;
+import io.herald.http.response.ClusterResponse;
+import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.backup.ContinuousBackup;
+import io.herald.persistence.backup.ContinuousBackup.FreezeState;
 import io.herald.persistence.backup.Position;
+import io.herald.persistence.journal.FileErrors;
+import io.herald.protocol.message.DedupKey;
 import java.io.IOException;
 import java.io.InputStream;
+import java.net.SocketTimeoutException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.stream.Stream;
 
 /** The site of a backup, behind its HTTP API. */
-record RemoteSite(NodeClient client) implements ContinuousBackup.Site {
+final class RemoteSite implements ContinuousBackup.Site {
+  private final NodeClient client;
+  private final NodeClient fencing;
+  private final Optional<Path> directory;
+  private final Optional<String> directoryId;
+  private int otherNodes; // with their own messages
+  private Duration silenceMax;
+  private int timeouts; // in a row
+
+  /** {@code directory} is the destination, if that is a directory. */
+  RemoteSite(NodeClient client, Optional<Path> directory) {
+    this.client = client;
+    this.directory = directory;
+    this.fencing = client.copy();
+    this.directoryId =
+        directory.map(path -> HexFormat.of().toHexDigits(DedupKey.of(path.toString()).low()));
+    this.silenceMax = client.nodeCount() > 1 ? NodeClient.TIMEOUT : NodeClient.STREAM_TIMEOUT;
+  }
+
+  /** Rejects independent nodes and a directory that is not mounted, and marks a new directory. */
+  @Override
+  public void prepare() throws IOException {
+    ClusterResponse cluster;
+    try {
+      cluster = client.read(client.get(RequestTarget.of("/cluster")), ClusterResponse.class);
+    } catch (NodeException failure) {
+      throw translate("", failure);
+    }
+    boolean isIndependent = cluster.leader().isEmpty();
+    if (isIndependent && client.nodeCount() > 1) {
+      throw new ContinuousBackup.Rejected(
+          "with the embedded store, each node has its own messages. Give --server one node, and"
+              + " back up each node to its own file or destination",
+          null);
+    }
+    otherNodes = isIndependent ? cluster.members().size() - 1 : 0;
+    if (directory.isPresent()) {
+      initialize(
+          directory.get(), cluster.lastBackup().flatMap(ClusterResponse.Backup::destinations));
+    }
+  }
+
+  /** An empty mount point looks like a new destination, but the site remembers having used it. */
+  private void initialize(Path path, Optional<List<String>> used) throws IOException {
+    Path marker = OfflineArchive.marker(path);
+    if (used.orElse(List.of()).contains(directoryId.orElseThrow()) && !FileStatus.exists(marker)) {
+      throw new ContinuousBackup.Rejected(
+          "this site has been backed up to %s, which is now empty. Mount it, or create the file %s to begin anew"
+              .formatted(path, marker),
+          null);
+    }
+    try {
+      OfflineArchive.initialize(path);
+    } catch (IOException unusable) {
+      throw new ContinuousBackup.Rejected(FileErrors.describe(unusable), unusable);
+    }
+  }
+
+  /** Says that other nodes have messages that the backup lacks. Call {@link #prepare} first. */
+  Optional<String> omission() {
+    String sentence = "it has only the messages of %s; back up the %s of its cluster too";
+    return Optional.of(sentence.formatted(client.node(), TextTable.count(otherNodes, "other node")))
+        .filter(any -> otherNodes > 0);
+  }
+
+  /** Lets a node be silent for as long as a single node may. */
+  void waitPatiently() {
+    silenceMax = NodeClient.STREAM_TIMEOUT;
+  }
+
+  /** Opens a whole point. */
+  InputStream open(RequestTarget request) throws IOException {
+    try {
+      return client.open(request, Optional.empty(), silenceMax);
+    } catch (NodeException failure) {
+      throw translate("", failure);
+    }
+  }
+
+  /**
+   * Moves on to the next node. If all of them have timed out, the site is slow rather than one node
+   * hung, so they get more time.
+   *
+   * @return whether the failure was a timeout that the next attempt may avoid
+   */
+  boolean moveOn(IOException failure) {
+    client.useNextNode();
+    boolean isTimeout =
+        Stream.iterate((Throwable) failure, Objects::nonNull, Throwable::getCause)
+            .anyMatch(SocketTimeoutException.class::isInstance);
+    boolean mayHelp = isTimeout && silenceMax.compareTo(NodeClient.STREAM_TIMEOUT) < 0;
+    timeouts = isTimeout ? timeouts + 1 : 0;
+    if (mayHelp && timeouts % client.nodeCount() == 0) {
+      silenceMax = silenceMax.multipliedBy(2);
+    }
+    return mayHelp;
+  }
+
   @Override
   public Optional<InputStream> open(OptionalLong previous, List<Position> positions)
       throws IOException {
@@ -24,7 +132,7 @@ record RemoteSite(NodeClient client) implements ContinuousBackup.Site {
       request = request.with("after", HexFormat.of().toHexDigits(previous.getAsLong()));
     }
     try {
-      return Optional.of(client.open(request, Position.encode(positions)));
+      return Optional.of(client.open(request, Optional.of(Position.encode(positions)), silenceMax));
     } catch (NodeException failure) {
       if (previous.isPresent() && failure.isUnknownPoint()) {
         return Optional.empty();
@@ -35,10 +143,14 @@ record RemoteSite(NodeClient client) implements ContinuousBackup.Site {
 
   @Override
   public Optional<String> reportStored(long beganMillis, Duration interval) {
+    timeouts = 0;
     RequestTarget request = RequestTarget.of("/backup/stored").with("began", beganMillis);
+    if (directoryId.isPresent()) {
+      request = request.withHeader("Herald-Destination", directoryId.get());
+    }
     try {
       var unused =
-          client.change(
+          client.changeQuickly(
               interval.isZero() ? request : request.with("interval", GoDuration.format(interval)));
       return Optional.empty();
     } catch (NodeException failure) {
@@ -48,15 +160,26 @@ record RemoteSite(NodeClient client) implements ContinuousBackup.Site {
   }
 
   @Override
-  public boolean freeze() throws IOException {
+  public FreezeState freeze(String siteId, long promotion) throws IOException {
     try {
-      var unused = client.change(RequestTarget.of("/cluster/freeze").with("superseded", true));
-      return true;
-    } catch (NodeException failure) {
-      if (failure.isPending()) {
-        return false;
+      String found = fencing.get(RequestTarget.of("/import/store")).path("site_id").asText();
+      if (!found.equals(siteId)) {
+        String problem =
+            "%s belongs to site %s instead of %s".formatted(fencing.node(), found, siteId);
+        fencing.useNextNode();
+        throw new IOException(problem);
       }
-      throw translate("cannot freeze the site: ", failure);
+      var unused =
+          fencing.changeQuickly(
+              RequestTarget.of("/cluster/freeze")
+                  .with("superseded", true)
+                  .withHeader("Herald-Promotion", HexFormat.of().toHexDigits(promotion)));
+      return FreezeState.FROZEN;
+    } catch (NodeException failure) { // after a temporary one, the client moves on by itself
+      if (failure.isPending() || failure.isOverruled()) {
+        return failure.isPending() ? FreezeState.PENDING : FreezeState.OVERRULED;
+      }
+      throw translate("", failure);
     }
   }
 

@@ -124,7 +124,11 @@ public final class RestoreCommand implements Callable<Integer> {
       }
       try (Destination destination = destinations.open(location)) {
         if (follows || promotes) {
-          return end(asStandby(destination));
+          Optional<PointCheck.Result> result = asStandby(destination);
+          if (result.isEmpty()) {
+            err.println(dataPath + " has been handed over to herald restore --promote");
+          }
+          return result.map(this::end).orElse(0);
         }
         PointKey point = destination.select(time);
         time.ifPresent(it -> requirePast(it, point.endedMillis()));
@@ -248,11 +252,11 @@ public final class RestoreCommand implements Callable<Integer> {
     return damage.isEmpty() ? 0 : 1;
   }
 
-  private PointCheck.Result asStandby(Destination destination) throws IOException {
+  private Optional<PointCheck.Result> asStandby(Destination destination) throws IOException {
     var output = new StandbyOutput(dataPath, err);
     var standby = new Standby(destination, dataPath, archive, output);
     if (promotes) {
-      return standby.promote(BackupText.progress("restored", err));
+      return Optional.of(standby.promote(BackupText.progress("restored", err)));
     }
     StopSignals signals = StopSignals.install();
     Optional<MetricsServer> metrics = follow.serveMetrics();

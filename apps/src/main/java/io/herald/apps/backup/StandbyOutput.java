@@ -62,6 +62,6 @@ final class StandbyOutput implements Standby.Listener {
 
   @Override
   public void locked(DataDirectoryException failure) {
-    err.println(failure.getMessage() + "; waiting for that restore to end");
+    err.println(failure.getMessage() + "; waiting for that restore to hand it over");
   }
 }

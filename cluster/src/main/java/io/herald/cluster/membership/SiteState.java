@@ -1,6 +1,9 @@
 package io.herald.cluster.membership;
 
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -10,10 +13,16 @@ import java.util.Optional;
  * @param step counts the changes of the {@link Phase}, so that the higher value is the newer one
  * @param supersededStep the step at which the site last learned that a standby has been promoted; 0
  *     if it never has
+ * @param promotion identifies that promotion; 0 if its follower did not say
+ * @param overruledStep the step at which an operator last unfroze the site although it was
+ *     superseded
  */
-public record SiteState(long step, long supersededStep, LastBackup backup) {
+public record SiteState(
+    long step, long supersededStep, LastBackup backup, long promotion, long overruledStep) {
   public static final String FILE = "site-state.json";
-  public static final SiteState INITIAL = new SiteState(0, 0, new LastBackup(0, 0, 0));
+  public static final SiteState INITIAL =
+      new SiteState(0, 0, new LastBackup(0, 0, 0, Optional.empty()), 0, 0);
+  private static final int DESTINATIONS_MAX = 16;
 
   private static final Phase[] PHASES = Phase.values();
 
@@ -38,12 +47,15 @@ public record SiteState(long step, long supersededStep, LastBackup backup) {
    *     a node with an outdated copy takes effect too
    * @param beganMillis when its capture began, since the epoch; 0 if backups are not in use
    * @param intervalMillis the interval of the site's continuous backup; 0 if it has none
+   * @param destinations identifies the directories that have received points, the latest last
    */
-  public record LastBackup(long version, long beganMillis, long intervalMillis) {
+  public record LastBackup(
+      long version, long beganMillis, long intervalMillis, Optional<List<String>> destinations) {
     private static final Comparator<LastBackup> ORDER =
         Comparator.comparingLong(LastBackup::version)
             .thenComparingLong(LastBackup::beganMillis)
-            .thenComparingLong(LastBackup::intervalMillis);
+            .thenComparingLong(LastBackup::intervalMillis)
+            .thenComparing(backup -> backup.destinations.toString());
   }
 
   /**
@@ -64,9 +76,16 @@ public record SiteState(long step, long supersededStep, LastBackup backup) {
   }
 
   /** Like {@link #freezing}, and records that a standby has been promoted. */
-  public SiteState superseding() {
+  public SiteState superseding(long promoted) {
     long frozenStep = freezing().step;
-    return hasStandbyTakenOver() ? this : new SiteState(frozenStep, frozenStep, backup);
+    return hasStandbyTakenOver()
+        ? new SiteState(step, supersededStep, backup, Math.max(promotion, promoted), overruledStep)
+        : new SiteState(frozenStep, frozenStep, backup, promoted, overruledStep);
+  }
+
+  /** Whether an operator has unfrozen the site despite this promotion. */
+  public boolean hasOverruled(long promoted) {
+    return promoted != 0 && promoted == promotion && overruledStep > supersededStep;
   }
 
   /** Whether a standby was promoted during the current freeze. Unfreezing resets this. */
@@ -82,7 +101,9 @@ public record SiteState(long step, long supersededStep, LastBackup backup) {
 
   /** Ends the freeze. This also overrides one that another node has started but not announced. */
   public SiteState unfrozen() {
-    return at(step - step % PHASES.length + PHASES.length);
+    long next = step - step % PHASES.length + PHASES.length;
+    return new SiteState(
+        next, supersededStep, backup, promotion, hasStandbyTakenOver() ? next : overruledStep);
   }
 
   /**
@@ -90,33 +111,50 @@ public record SiteState(long step, long supersededStep, LastBackup backup) {
    * file would hide a stalled continuous backup. Times in the future come from a wrong clock, and
    * must not hide later backups.
    */
-  public SiteState backedUp(long beganMillis, long intervalMillis, long nowMillis) {
+  public SiteState backedUp(
+      long beganMillis, long intervalMillis, Optional<String> destination, long nowMillis) {
     long known = backup.beganMillis > nowMillis ? 0 : backup.beganMillis;
-    return withBackup(
-        Math.max(known, Math.min(beganMillis, nowMillis)),
-        intervalMillis > 0 ? intervalMillis : backup.intervalMillis,
-        nowMillis);
+    List<String> used = new ArrayList<>(backup.destinations.orElse(List.of()));
+    destination.ifPresent(used::remove);
+    destination.ifPresent(used::add);
+    return with(
+        new LastBackup(
+            nextVersion(nowMillis),
+            Math.max(known, Math.min(beganMillis, nowMillis)),
+            intervalMillis > 0 ? intervalMillis : backup.intervalMillis,
+            Optional.of(
+                    List.copyOf(
+                        used.subList(Math.max(0, used.size() - DESTINATIONS_MAX), used.size())))
+                .filter(all -> !all.isEmpty())));
   }
 
   public SiteState withoutBackup(long nowMillis) {
-    return withBackup(0, 0, nowMillis);
+    return with(new LastBackup(nextVersion(nowMillis), 0, 0, Optional.empty()));
   }
 
-  private SiteState withBackup(long beganMillis, long intervalMillis, long nowMillis) {
-    long version = Math.max(backup.version + 1, nowMillis);
-    return new SiteState(
-        step, supersededStep, new LastBackup(version, beganMillis, intervalMillis));
+  private long nextVersion(long nowMillis) {
+    return Math.max(backup.version + 1, nowMillis);
+  }
+
+  private SiteState with(LastBackup last) {
+    return new SiteState(step, supersededStep, last, promotion, overruledStep);
   }
 
   public SiteState merge(SiteState other) {
-    boolean isNewer = LastBackup.ORDER.compare(other.backup, backup) > 0;
+    SiteState superseded =
+        Collections.max(
+            List.of(this, other),
+            Comparator.comparingLong(SiteState::supersededStep)
+                .thenComparingLong(SiteState::promotion));
     return new SiteState(
         Math.max(step, other.step),
-        Math.max(supersededStep, other.supersededStep),
-        isNewer ? other.backup : backup);
+        superseded.supersededStep,
+        Collections.max(List.of(backup, other.backup), LastBackup.ORDER),
+        superseded.promotion,
+        Math.max(overruledStep, other.overruledStep));
   }
 
   private SiteState at(long next) {
-    return new SiteState(next, supersededStep, backup);
+    return new SiteState(next, supersededStep, backup, promotion, overruledStep);
   }
 }

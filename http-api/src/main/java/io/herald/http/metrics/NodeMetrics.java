@@ -85,6 +85,7 @@ public final class NodeMetrics {
     stats.leases().ifPresent(scrape::addLeases);
     ClusterResponse view = cluster.get();
     scrape.addMembers(view);
+    view.site().ifPresent(scrape::addSite);
     view.lastBackup().ifPresent(scrape::addBackup);
     scrape.all.addAll(RaftMetrics.of(view));
     scrape.all.addAll(RiskMetrics.ofNode(stats));
@@ -167,6 +168,17 @@ public final class NodeMetrics {
           stats.connectionCounters().open());
       gauge("herald_clients", "NSQ client connections over TCP.", stats.connections().size());
       budgets();
+    }
+
+    void addSite(ClusterResponse.Site site) {
+      gauge(
+          "herald_site_frozen",
+          "1 from the start of a freeze until an unfreeze. Absent with Cassandra.",
+          site.frozen() ? 1 : 0);
+      gauge(
+          "herald_site_superseded",
+          "1 while the site is frozen because a standby has been promoted.",
+          site.superseded() ? 1 : 0);
     }
 
     void addBackup(ClusterResponse.Backup backup) {

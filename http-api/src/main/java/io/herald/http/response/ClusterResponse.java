@@ -88,8 +88,11 @@ public record ClusterResponse(
    *
    * @param beganMs when its capture began, since the epoch
    * @param intervalMs the interval of the continuous backup; 0 if there is none
+   * @param destinations identifies the directories that have received points
    */
-  public record Backup(long beganMs, long ageMs, long intervalMs) {
+  @JsonInclude(JsonInclude.Include.NON_ABSENT)
+  public record Backup(
+      long beganMs, long ageMs, long intervalMs, Optional<List<String>> destinations) {
     // HeraldBackupTooOld in alerts.yml has the same limits.
     private static final int MISSED_POINTS_MAX = 3;
     private static final Duration RESTART_TIME = Duration.ofMinutes(2);

@@ -271,6 +271,15 @@ public final class Exchange {
     return fanOutBytes;
   }
 
+  /** A header with 16 hexadecimal digits. */
+  public Optional<String> idHeader(String name) {
+    Optional<String> id = request.getHeader(name).map(HttpHeader::value);
+    if (id.filter(digits -> !digits.matches("\\p{XDigit}{16}")).isPresent()) {
+      throw HttpError.invalid(name + ": must be 16 hexadecimal digits");
+    }
+    return id;
+  }
+
   public String parameter() {
     return parameter;
   }

@@ -829,12 +829,14 @@ nsqd:
     query:
       began: int64 When the capture began, in milliseconds since 1970.
       interval?: string How often a continuous backup stores a point, such as `5s`. Without it, the last known interval stays in effect.
+    headers:
+      Herald-Destination?: string 16 hexadecimal digits that identify the directory with the backup. The site remembers the last 16.
     errors: {409: NO_BACKUP, 503: NOT_AVAILABLE}
   DELETE /backup/stored:
     id: forgetBackups
     tag: Node
     role: admin
-    summary: Forget the time and interval of the last backup
+    summary: Forget the time, the interval and the directories of the last backups
     description: This ends the warning and the alert after you have stopped making backups, or have replaced a continuous backup with daily ones. It deletes no backup.
     errors: {409: NO_BACKUP, 503: NOT_AVAILABLE}
 
@@ -972,8 +974,10 @@ lookup:
     summary: Freeze the site for a switchover
     description: A site is a replicated cluster, or one node with the embedded store. It rejects publishes and changes, and stops deliveries and deletions, even after a restart. The response is 200 once no message is in flight and all nodes have stored their progress. If that takes more than 4 seconds, the response is 503 `FREEZE_PENDING` with the reason, and the freeze continues. Repeat the request until it succeeds.
     query:
-      superseded?: boolean=false A standby has been promoted, so unfreezing needs a confirmation. `herald backup --follow` sets this.
-    errors: {409: CANNOT_FREEZE, 503: FREEZE_PENDING NOT_AVAILABLE}
+      superseded?: boolean=false A standby has been promoted, so unfreezing needs a confirmation. `herald backup --follow` sets this. Such a freeze starts even if the node reaches no majority.
+    headers:
+      Herald-Promotion?: string 16 hexadecimal digits that identify that promotion. Once an operator has unfrozen the site, the same promotion cannot freeze it again.
+    errors: {409: CANNOT_FREEZE PROMOTION_OVERRULED, 503: FREEZE_PENDING NOT_AVAILABLE}
   POST /cluster/unfreeze:
     id: unfreezeSite
     tag: Cluster
@@ -1809,6 +1813,7 @@ schemas:
       began_ms: int64 When the newest stored backup began, in milliseconds since 1970.
       age_ms: int64
       interval_ms: int64 The interval of the continuous backup; 0 if there is none.
+      destinations?: string[] Identifies the directories that have received points, so that `herald backup` notices one that is not mounted.
   StoreNode:
     fields:
       address: string The cluster address.

@@ -139,12 +139,40 @@ class StandbyTest {
       assertThat(node.http().post("/pub?topic=" + TOPIC, "late").text()).contains("is frozen");
     }
     clients.close();
+    expectWipedNodeFrozen(old);
     String server = ClusterNode.serverFlag(old.nodes());
     assertThat(HeraldTool.result("cluster", "unfreeze", server).output())
         .contains("a standby has been promoted", "add --yes");
     HeraldTool.run("cluster", "unfreeze", "--yes", server);
+    assertThat(HeraldTool.result("backup", destination.toString(), "--follow", server).output())
+        .contains("has been unfrozen since");
+    assertThat(old.nodes().get(0).metric("herald_site_frozen")).containsExactly(0.0);
+    expectBackupPastHungNode(old);
     old.killAll();
     recoverStranded(destination, saved);
+  }
+
+  private static void expectWipedNodeFrozen(TestCluster site) throws Exception {
+    ClusterNode wiped = site.nodes().get(2);
+    wiped.kill9();
+    WorkDirectory.delete(wiped.dataPath());
+    wiped.start();
+    Await.until(
+        () -> "the wiped node does not know of the freeze",
+        LIMIT,
+        () -> {
+          String response = wiped.http().post("/pub?topic=" + TOPIC, "late").text();
+          assertThat(response).isNotEqualTo("OK");
+          return response.contains("is frozen");
+        });
+    site.awaitSettled();
+  }
+
+  private void expectBackupPastHungNode(TestCluster site) throws Exception {
+    site.nodes().get(0).pause();
+    Path file = files.resolve("file");
+    assertThat(HeraldTool.run("backup", file.toString(), ClusterNode.serverFlag(site.nodes())))
+        .contains("is complete");
   }
 
   private void recoverStranded(Path destination, Set<String> saved) throws Exception {

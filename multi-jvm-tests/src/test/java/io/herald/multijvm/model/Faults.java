@@ -48,6 +48,9 @@ final class Faults {
           "freeze",
           "unfreeze",
           "promote",
+          "fenced",
+          "fail-destination",
+          "fill-standby",
           "reopen",
           "small-disk",
           "archive",
@@ -254,8 +257,8 @@ final class Faults {
 
   /** Asks twice, because three nodes need about as long as one request waits. */
   private void freeze(Step step) throws InterruptedException {
-    if (!run.freezes.freeze(run.node(step), false).isOk()) {
-      var unused = run.freezes.freeze(run.node(step), false);
+    if (!run.freezes.freeze(run.node(step)).isOk()) {
+      var unused = run.freezes.freeze(run.node(step));
     }
   }
 

@@ -6,6 +6,8 @@ import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.Run.Reply;
+import java.util.HexFormat;
+import java.util.Map;
 
 /**
  * Freezes and unfreezes the site, and checks I17: once the site has said that it is frozen, it
@@ -19,6 +21,7 @@ final class Freezes {
   private boolean mayBeFrozen;
   private long frozenSince = NEVER;
   private boolean isSuperseded;
+  private boolean isOverruled;
   private int runningUnfreezes;
 
   /** When all nodes knew of the latest unfreeze. Until then, one of them may still say "frozen". */
@@ -38,15 +41,44 @@ final class Freezes {
   }
 
   /** Sends one request, which waits a few seconds for the freeze to complete. */
-  Reply freeze(Deployment.Node node, boolean supersedes) throws InterruptedException {
+  Reply freeze(Deployment.Node node) throws InterruptedException {
+    return freeze(node, "", Map.of());
+  }
+
+  /** Like {@link #freeze}, for a follower. It must not undo what an operator has decided. */
+  Reply supersede(Deployment.Node node, long promotion) throws InterruptedException {
+    boolean mustFail = isOverruled;
+    Reply reply =
+        freeze(
+            node,
+            "?superseded=true",
+            Map.of("Herald-Promotion", HexFormat.of().toHexDigits(promotion)));
+    if (mustFail && (reply.isOk() || reply.json().toString().contains("FREEZE_PENDING"))) {
+      run.fail(
+          new Finding(
+              Invariant.I17_FROZEN, "a follower freezes a site that an operator has unfrozen"));
+    }
+    return reply;
+  }
+
+  private Reply freeze(Deployment.Node node, String query, Map<String, String> headers)
+      throws InterruptedException {
     mayBeFrozen = true;
     long begin = run.history.now();
-    Reply reply = run.post(node, "/cluster/freeze?superseded=" + supersedes, "");
+    Reply reply =
+        run.request(
+            "POST /cluster/freeze" + query,
+            () -> node.post("/cluster/freeze" + query, headers, ""));
     if (reply.isOk() && isStillFrozen(begin, run.history.now())) {
-      isSuperseded |= supersedes;
+      isSuperseded |= !query.isEmpty();
     }
     run.tally.count("/cluster/freeze", reply.isOk());
     return reply;
+  }
+
+  /** The follower has ended, and the next one has another destination. */
+  void forgetPromotion() {
+    isOverruled = false;
   }
 
   /**
@@ -69,6 +101,7 @@ final class Freezes {
       expectRejection(node);
       return;
     }
+    boolean overrules = isSuperseded;
     forgetFreeze();
     long begin = run.history.now();
     runningUnfreezes++;
@@ -78,6 +111,7 @@ final class Freezes {
     if (mayHaveUnfrozen(reply) && unfrozenAt != NEVER) {
       boolean isKnownToAll = reply.isOk() && run.deployment.isPunctualSince(begin);
       unfrozenAt = isKnownToAll ? run.history.now() : NEVER;
+      isOverruled |= overrules && isKnownToAll && run.deployment.isComplete();
     }
   }
 

@@ -417,6 +417,9 @@ final class Generator {
           + "wait millis={100|300|700};SUB a/c {others=dead|poison=dead|poison=hold};wait millis=1200;/channel/redrive a/c;"
               .repeat(2);
 
+  private static final String SICK_DESTINATION =
+      "fail-destination {free=0|free=300|free=5000|hang=4000|hang=35000|lose=data/|lose=data/|lose=points/}";
+
   /** The steps of a continuous backup, which runs beside the others. */
   private static final Feature FOLLOWER =
       new Feature(
@@ -432,6 +435,16 @@ final class Generator {
               FOLLOW
                   + ";second-follower request={0|0|1|2|3|4|5|6|7|9|12|17} millis={1000|4000|4000|7000} {suspend=true|};wait millis={300|2500}",
               FOLLOW + ";kill-standby write={1|2|3|5|8|13|21|34|55}",
+              FOLLOW
+                  + ";wait millis={600|3000};"
+                  + SICK_DESTINATION
+                  + ";MPUB T count=9;"
+                  + FOLLOW
+                  + ";wait millis={600|5000}",
+              FOLLOW
+                  + ";wait millis=1500;fill-standby free={0|3000|70000};MPUB T count=9;"
+                  + FOLLOW
+                  + ";wait millis=2500",
               DEAD_LETTERS_DURING_POINTS,
               "{restore point={0|0|1|5};" + FOLLOW + "|" + DEAD_LETTERS_DURING_POINTS + "}"));
 
@@ -476,7 +489,17 @@ final class Generator {
                   + ";wait millis=600;{*|};promote & MPUB T batches=20 count=2;{kill-follower write={1|3}|second-follower|*|};"
                   + "wait millis={600|2500|5000};{power-cut all=true|crash|*|};unfreeze;"
                   + PUBLISHES
-                  + ";{unfreeze confirm=true;PUB T|restore point=0|};reopen"));
+                  + ";{unfreeze confirm=true;PUB T|restore point=0|};reopen",
+              FOLLOW
+                  + ";wait millis=600;{kill|isolate millis=60000|mute millis=60000|suspend millis=9000|"
+                  + SICK_DESTINATION
+                  + "|*};"
+                  + FOLLOW
+                  + ";promote points={0|100} count={1|2|3} {same=true|} {free={0|2000}|} & MPUB T batches=20 count=2;fenced;"
+                  + PUBLISHES
+                  + ";{unfreeze confirm=true;"
+                  + FOLLOW
+                  + ";wait millis=2500;PUB T|};reopen"));
 
   private final Random random;
   private final Store store;

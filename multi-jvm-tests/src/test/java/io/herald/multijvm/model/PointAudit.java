@@ -6,6 +6,7 @@ import io.herald.multijvm.simulation.MemoryStore;
 import io.herald.multijvm.simulation.SimulatedDisk;
 import io.herald.multijvm.simulation.Simulation;
 import io.herald.multijvm.simulation.Simulation.Host;
+import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
@@ -18,6 +19,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.TreeMap;
@@ -53,6 +55,18 @@ final class PointAudit {
   void check(Map<String, byte[]> objects, boolean verifiesAllPoints) {
     unchecked.add(new Copy(new TreeMap<>(objects), verifiesAllPoints));
     copyAdded.complete(null);
+  }
+
+  /** Whether these objects are all that their newest point needs. */
+  static boolean newestRestores(Map<String, byte[]> objects) throws IOException {
+    var disk = new SimulatedDisk(Host.running().simulation(), "trial", 1L << 30);
+    try (Destination destination = new MemoryStore(new TreeMap<>(objects)).open();
+        Restore restore = Restore.open(destination, disk.path(), Set.of(), false)) {
+      restore.moveTo(destination.select(Optional.empty()), Progress.NONE);
+      return true;
+    } catch (BackupException missing) {
+      return false;
+    }
   }
 
   boolean isIdle() {

@@ -360,6 +360,11 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
           follower.promote(step);
         }
       }
+      case "fail-destination" ->
+          Optional.ofNullable(follower).ifPresent(its -> its.faults.inject(step));
+      case "fill-standby" ->
+          Optional.ofNullable(follower).ifPresent(its -> its.standby.fill(step.number("free", 0)));
+      case "fenced" -> Optional.ofNullable(follower).ifPresent(SimulatedFollower::expectFence);
       case "mute" -> repairLater(step, world.mute(machine.index));
       case "age" -> age(step.millis("for"));
       case "downtime" -> stayDown(step);
@@ -681,7 +686,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
 
   @Override
   void finishSwitchover() throws Exception {
-    if (follower != null && follower.standby.isPromoted()) {
+    if (follower != null && follower.isPromoted()) {
       run.closeConsumers(null); // a freeze waits for the messages in flight
       world.captureMillis = 0;
       if (bucket.faults().isEmpty() && !run.history.wasDiskSmall) {

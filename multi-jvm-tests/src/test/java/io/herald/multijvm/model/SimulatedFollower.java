@@ -40,7 +40,14 @@ final class SimulatedFollower {
   /** Longer than any change of an earlier process takes to arrive, unless it is stalled. */
   private static final Duration STARTUP = Duration.ofMillis(30);
 
+  /** Time for a follower to see a promotion, and to ask each node although the others hang. */
+  private static final Duration FENCED_WITHIN = Duration.ofSeconds(45);
+
+  private static final Duration SHORT_KEEP_MAX = Duration.ofSeconds(10);
+
   final SimulatedStandby standby;
+  final DestinationFaults faults;
+  private final SimulatedPromotion promotion;
 
   private final Run run;
   private final Tally situations;
@@ -68,6 +75,8 @@ final class SimulatedFollower {
     this.audit = new PointAudit(run, situations, keep);
     this.leases = new LeaseCheck(run, situations);
     this.standby = new SimulatedStandby(run, situations, objects);
+    this.faults = new DestinationFaults(situations, objects);
+    this.promotion = new SimulatedPromotion(run, situations, objects, faults, standby);
   }
 
   /** Runs the step {@code follow}, which returns at once. */
@@ -127,7 +136,7 @@ final class SimulatedFollower {
     }
 
     void awaitTurn() {
-      if (requestsLeft == 0) {
+      while (requestsLeft == 0) {
         resumed = new CompletableFuture<>();
         host.await(resumed);
       }
@@ -146,6 +155,14 @@ final class SimulatedFollower {
         running.remove(this); // it has frozen a superseded site
         host.kill();
       } catch (IOException failure) {
+        if (failure instanceof BackupException known
+            && known.kind() == BackupException.Kind.OVERRULED) {
+          situations.count("overruled promotion", true);
+          hasFenced = true;
+          running.remove(this);
+          host.kill();
+          return;
+        }
         note("continue", failure);
         situations.count(hasStored ? "replaced follower exits" : "second follower exits", true);
         running.remove(this);
@@ -193,6 +210,7 @@ final class SimulatedFollower {
       run.note("the follower has " + point);
       newestBegan = Math.max(newestBegan, point.key().beganMillis());
       hasStored = true;
+      situations.count("replaced object", point.repair().isPresent());
     }
 
     @Override
@@ -226,6 +244,11 @@ final class SimulatedFollower {
     }
 
     @Override
+    public void freezeFailed(IOException failure) {
+      note("freeze the site", failure);
+    }
+
+    @Override
     public void frozen(PointKey last) {
       run.note("the site is frozen at " + last);
       hasFenced = true;
@@ -239,6 +262,7 @@ final class SimulatedFollower {
     run.note(problem);
     if (failure instanceof BackupException known
         ? known.kind() != BackupException.Kind.OTHER_FOLLOWER
+            && !(known.kind() == BackupException.Kind.DAMAGED && faults.hasLostObjects())
         : !(failure instanceof IOException)) {
       run.fail(new Finding(Invariant.I16_BACKED_UP, problem));
     }
@@ -261,19 +285,28 @@ final class SimulatedFollower {
 
     @Override
     protected void beforeRead(String key) throws IOException {
-      process.host.pause(simulation.delay(5000) + process.stallsNow());
+      process.host.pause(simulation.delay(5000) + lateNanos());
       respond(failsNow());
       if (key.equals(LeaseCheck.HEAD)) {
         process.lease.readsHead();
       }
     }
 
+    private long lateNanos() {
+      long hang = faults.hangNanos();
+      if (hang > 0) {
+        process.lease.troubled(hang);
+      }
+      return hang + process.stallsNow();
+    }
+
     @Override
-    protected void change(String key, boolean isDeletion, Runnable effect) throws IOException {
+    protected void change(String key, int bytes, Runnable effect) throws IOException {
+      boolean isDeletion = bytes == DELETION;
       boolean kills =
           changesToKill > 0 && (isDeletion || !killsOnlyInExpiry) && --changesToKill == 0;
       boolean fails = kills || failsNow();
-      var answered = new CompletableFuture<Void>();
+      var answered = new CompletableFuture<Boolean>();
       boolean takesEffect = !fails || simulation.random().nextBoolean();
       if (isDeletion) {
         deletions++;
@@ -282,21 +315,21 @@ final class SimulatedFollower {
       }
       changesInFlight++;
       clients.after(
-          simulation.delay(20_000) + process.stallsNow(),
+          simulation.delay(20_000) + lateNanos(),
           () -> {
-            boolean isNewPoint = takesEffect && apply(key, effect);
+            boolean fits = isDeletion || faults.hasRoom(bytes);
+            boolean isNewPoint = takesEffect && fits && apply(key, effect);
             boolean verifies = (isDeletion && --deletions == 0) || kills;
             if (isNewPoint || verifies) {
-              audit.check(objects, verifies && !leases.isHeadOutdated());
+              audit.check(faults.withLost(), verifies && !leases.isHeadOutdated());
             }
             changesInFlight--;
-            answered.complete(null);
+            answered.complete(fits);
           });
       if (kills) {
         process.kill(key, isDeletion);
       }
-      process.host.await(answered);
-      respond(fails);
+      respond(!process.host.await(answered) || fails);
     }
 
     /** Returns whether the change has added a point. */
@@ -319,13 +352,37 @@ final class SimulatedFollower {
   /** Promotes the standby, and lets the follower continue until it has frozen the site. */
   void promote(Step step) {
     run.freezes.expect();
-    standby.promote();
-    follow(Step.parse("follow points=100 interval=400 node=" + step.number("node", 0)));
+    promotion.run(step);
+    follow(
+        Step.parse(
+            "follow interval=400 points=%d node=%d"
+                .formatted(step.number("points", 100), step.number("node", 0))));
+  }
+
+  boolean isPromoted() {
+    return promotion.point().isPresent();
+  }
+
+  /**
+   * Waits, and then requires that the site acknowledges nothing, although it may store no point.
+   */
+  void expectFence() {
+    if (isPromoted()) {
+      changesToKill = 0;
+      stall = null;
+      long begin = run.history.now();
+      Host.running().pause(faults.hangNanos() + FENCED_WITHIN.toNanos());
+      situations.count(
+          "site fenced without a point",
+          run.freezes.isStillFrozen(begin, run.history.now() - 1) && !hasFenced);
+    }
   }
 
   /** Checks that it freezes a superseded site once its faults have ended. */
   void awaitFence() throws Exception {
     if (!hasFenced) {
+      faults.grow();
+      faults.undoLosses();
       followWithoutFaults();
       run.await(() -> "the superseded site is not frozen; " + problem, () -> hasFenced);
     }
@@ -341,17 +398,51 @@ final class SimulatedFollower {
   void awaitPoint() throws Exception {
     long now = run.history.now();
     followWithoutFaults();
+    if (faults.isFull()
+        && keep.compareTo(SHORT_KEEP_MAX) <= 0
+        && !isPromoted()
+        && !faults.hasLostObjects()) {
+      run.await(
+          () -> "a full destination keeps old points; " + problem,
+          () -> newestBegan >= now || !hasExpirablePoint());
+      situations.count("full destination expires points", true);
+    }
+    faults.grow();
+    if (faults.hasLostObjects()) {
+      awaitRepair();
+    }
     run.await(() -> "no point is stored; " + problem, () -> newestBegan >= now);
+  }
+
+  /** The newest point stays, and so does the newest one that had ended {@link #keep} before it. */
+  private boolean hasExpirablePoint() throws IOException {
+    List<PointKey> all = destination().points();
+    return all.size() > 2
+        && all.get(1).endedMillis() <= all.get(all.size() - 1).endedMillis() - keep.toMillis();
+  }
+
+  /** A follower looks for lost objects when it starts, and whenever it expires points. */
+  private void awaitRepair() throws Exception {
+    if (keep.compareTo(SHORT_KEEP_MAX) > 0 || isPromoted()) {
+      running.forEach(process -> process.host.kill());
+      running.clear();
+      start();
+    }
+    run.await(
+        () -> "the newest point lacks objects; " + problem,
+        () -> PointAudit.newestRestores(objects));
   }
 
   /** Ends the processes after all points have been checked. */
   void stop() throws Exception {
     running.forEach(process -> process.host.kill());
     run.await(() -> "a change never arrives", () -> changesInFlight == 0);
+    faults.undoLosses();
+    run.freezes.forgetPromotion();
     audit.check(objects, !leases.isHeadOutdated());
     run.await(() -> "a restore hangs", audit::isIdle);
     audit.stop();
-    standby.stop();
+    standby.stop(promotion.point());
   }
 
   /** Opens the destination without faults. */

@@ -4,6 +4,7 @@ import io.herald.common.text.GoDuration;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.Invariant;
 import io.herald.persistence.backup.ContinuousBackup;
+import io.herald.persistence.backup.ContinuousBackup.FreezeState;
 import io.herald.persistence.backup.Position;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -25,6 +26,8 @@ final class SimulatedSite implements ContinuousBackup.Site {
 
   /** The node that gets the requests. */
   int node;
+
+  private int fencedNode;
 
   /**
    * Creates a site with two faults.
@@ -73,16 +76,22 @@ final class SimulatedSite implements ContinuousBackup.Site {
   }
 
   @Override
-  public boolean freeze() throws IOException {
+  public FreezeState freeze(String siteId, long promotion) throws IOException {
     if (!run.freezes.mayBeFrozen()) {
       run.fail(new Finding(Invariant.I17_FROZEN, "a site is frozen without a promotion"));
     }
     try {
-      Run.Reply reply = run.freezes.freeze(run.deployment.node(node), true);
-      if (!reply.isOk() && !reply.json().toString().contains("FREEZE_PENDING")) {
+      Run.Reply reply = run.freezes.supersede(run.deployment.node(fencedNode), promotion);
+      if (reply.isOk()) {
+        return FreezeState.FROZEN;
+      } else if (reply.json().toString().contains("PROMOTION_OVERRULED")) {
+        return FreezeState.OVERRULED;
+      }
+      fencedNode++;
+      if (!reply.json().toString().contains("FREEZE_PENDING")) {
         throw new IOException("cannot freeze the site: " + reply.json());
       }
-      return reply.isOk();
+      return FreezeState.PENDING;
     } catch (InterruptedException impossible) {
       throw new AssertionError(impossible);
     }

@@ -9,22 +9,24 @@ import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.Point;
-import io.herald.persistence.backup.PointCheck;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.backup.Standby;
 import io.herald.persistence.backup.StopRequest;
 import io.herald.persistence.journal.DataDirectoryException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
 import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 
 /**
  * Runs the real {@link Standby}, as {@code herald restore --follow} under a supervisor does. It
  * kills the process on request, and checks the directory at each point that it reaches.
  */
 final class SimulatedStandby implements Standby.Listener {
+  private static final long RESTART_NANOS = 1_000_000_000;
+
   private final Run run;
   private final Tally situations;
   private final NavigableMap<String, byte[]> objects;
@@ -32,7 +34,9 @@ final class SimulatedStandby implements Standby.Listener {
   private final SimulatedDisk disk = new SimulatedDisk(simulation, "standby", 1L << 30);
   private Host host;
   private PointKey reached; // null until this process has reached a point
-  private PointKey promoted; // null until a promotion has completed
+  private boolean isFull; // at some time
+  private boolean isShared;
+  private boolean hasHandedOver;
   private String problem = "";
 
   SimulatedStandby(Run run, Tally situations, NavigableMap<String, byte[]> objects) {
@@ -51,7 +55,7 @@ final class SimulatedStandby implements Standby.Listener {
 
   /** Kills the process just before one of its next changes or fsyncs, counted from 1. */
   void killAt(int operation) {
-    disk.crashAt(operation);
+    disk.crashAt(isShared ? 0 : operation);
   }
 
   private void crash() {
@@ -69,48 +73,37 @@ final class SimulatedStandby implements Standby.Listener {
   private void follow() {
     try {
       var standby = new Standby(new MemoryStore(objects).open(), disk.path(), null, this);
-      var unused = standby.follow(new StopRequest());
-    } catch (IOException failure) {
-      fail("the standby exits", failure);
-    }
-  }
-
-  /**
-   * Runs {@code herald restore --promote} on another directory, and waits. The following standby
-   * must end at the same point.
-   */
-  void promote() {
-    Host operator = simulation.new Host("promotion", 64 << 20);
-    var other = new SimulatedDisk(simulation, "promoted", 1L << 30);
-    other.mount(operator, operator::kill);
-    Host.running()
-        .await(CompletableFuture.runAsync(() -> promoteTo(other), operator.lane("main", 1)));
-    operator.kill();
-  }
-
-  private void promoteTo(SimulatedDisk other) {
-    Destination destination = new MemoryStore(objects).open();
-    try {
-      PointCheck.Result result =
-          new Standby(destination, other.path(), null, this).promote(Progress.NONE);
-      promoted = destination.promoted().orElseThrow();
-      run.note("the standby is promoted at " + promoted);
-      new RestoredPoint(run, other.path(), result.point()).check(promoted.isDamaged());
-      situations.count(promoted.isFinal() ? "planned switchover" : "unplanned switchover", true);
-    } catch (Finding finding) {
-      run.fail(finding);
-    } catch (IOException failure) {
-      if (objects.keySet().stream().anyMatch(key -> key.startsWith("points/"))) {
-        fail("the promotion fails", failure);
+      hasHandedOver = standby.follow(new StopRequest()).isEmpty();
+      situations.count("standby hands over", hasHandedOver);
+    } catch (IOException | UncheckedIOException | DataDirectoryException failure) {
+      if (isNoSpace(failure)
+          || (isShared && failure instanceof DataDirectoryException in && in.isLocked())) {
+        host.after(RESTART_NANOS, this::follow);
+      } else {
+        fail("the standby exits", failure);
       }
     }
   }
 
-  boolean isPromoted() {
-    return promoted != null;
+  /** Fills its disk, except for so many bytes. */
+  void fill(int freeBytes) {
+    isFull = true;
+    disk.leaveFree(freeBytes);
   }
 
-  private void fail(String what, IOException failure) {
+  /** Returns its directory for a promotion, which has no faults there. */
+  Path share() {
+    isShared = true;
+    disk.crashAt(0);
+    grow();
+    return disk.path();
+  }
+
+  private void grow() {
+    disk.leaveFree(Long.MAX_VALUE);
+  }
+
+  void fail(String what, Exception failure) {
     var finding = new Finding(Invariant.I16_BACKED_UP, what + ": " + failure);
     finding.addSuppressed(failure);
     run.fail(finding);
@@ -143,9 +136,14 @@ final class SimulatedStandby implements Standby.Listener {
   @Override
   public void failed(IOException failure) {
     problem = failure.toString();
-    if (!(failure instanceof BackupException)) {
+    situations.count("full standby", isNoSpace(failure));
+    if (!(failure instanceof BackupException) && !isNoSpace(failure)) {
       fail("the standby cannot apply a point", failure);
     }
+  }
+
+  private boolean isNoSpace(Exception failure) {
+    return isFull && failure.toString().contains("No space left");
   }
 
   @Override
@@ -154,14 +152,18 @@ final class SimulatedStandby implements Standby.Listener {
   }
 
   /** Ends the process once it has caught up with a destination that no longer changes. */
-  void stop() throws Exception {
+  void stop(Optional<PointKey> promoted) throws Exception {
+    grow();
     Destination destination = new MemoryStore(objects).open();
-    Optional<PointKey> newest = isPromoted() ? Optional.of(promoted) : destination.newest();
+    Optional<PointKey> newest = promoted.isPresent() ? promoted : destination.newest();
     run.await(
         () -> "the standby stays at " + reached + "; " + problem,
         () ->
-            newest.equals(Optional.ofNullable(reached))
-                || (reached != null && !isPromoted() && !destination.hasMovedOn(reached.number())));
+            hasHandedOver
+                || newest.equals(Optional.ofNullable(reached))
+                || (reached != null
+                    && promoted.isEmpty()
+                    && !destination.hasMovedOn(reached.number())));
     host.kill();
   }
 }

@@ -13,6 +13,8 @@ import java.util.Optional;
 
 /** The objects of a backup's destination. Requests take no time and never fail. */
 public class MemoryStore implements ObjectStore {
+  protected static final int DELETION = -1;
+
   private final NavigableMap<String, byte[]> objects;
 
   /** Uses the map without copying it. */
@@ -28,8 +30,8 @@ public class MemoryStore implements ObjectStore {
   /** Runs before each read or listing. */
   protected void beforeRead(String keyOrPrefix) throws IOException {}
 
-  /** Writes or deletes an object by running {@code effect}. */
-  protected void change(String key, boolean isDeletion, Runnable effect) throws IOException {
+  /** Writes so many bytes, or makes a {@link #DELETION}, by running {@code effect}. */
+  protected void change(String key, int bytes, Runnable effect) throws IOException {
     effect.run();
   }
 
@@ -37,13 +39,21 @@ public class MemoryStore implements ObjectStore {
   public final void put(String key, Content content, Digest digest) throws IOException {
     try (InputStream in = content.open()) {
       byte[] bytes = in.readAllBytes();
-      change(key, false, () -> objects.put(key, bytes));
+      change(key, bytes.length, () -> objects.put(key, bytes));
+    }
+  }
+
+  @Override
+  public final void putIfAbsent(String key, Content content, Digest digest) throws IOException {
+    try (InputStream in = content.open()) {
+      byte[] bytes = in.readAllBytes();
+      change(key, bytes.length, () -> objects.putIfAbsent(key, bytes));
     }
   }
 
   @Override
   public final void delete(String key) throws IOException {
-    change(key, true, () -> objects.remove(key));
+    change(key, DELETION, () -> objects.remove(key));
   }
 
   @Override

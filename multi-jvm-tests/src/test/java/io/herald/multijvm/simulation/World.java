@@ -113,7 +113,10 @@ public final class World {
   }
 
   private void updateRaft() {
-    RaftNetwork network = raft.orElseThrow();
+    raft.ifPresent(this::update);
+  }
+
+  private void update(RaftNetwork network) {
     network.heal();
     cuts.forEach(each -> network.cut(endpoint(each.from()), endpoint(each.to())));
     network.resetPercent(resetPercent);

@@ -3,7 +3,7 @@ package io.herald.multijvm.storage;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.herald.config.ArchiveSettings;
+import io.herald.config.Settings;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
@@ -145,8 +145,8 @@ class TieredStorageTest extends ArchiveScenario {
   /** Between the points, the topic is replaced. A second standby lags behind. */
   private void followTwoPoints(BrokerProcess original, String points) throws Exception {
     storePoint(original, points);
-    var settings = ArchiveSettings.forReading(files.resolve("archive").toString(), "", false);
-    try (var destination = Destination.open(ArchiveSettings.forReading(points, "", false));
+    var settings = Settings.ofFlags("--archive=" + files.resolve("archive").toString()).archive();
+    try (var destination = Destination.open(Settings.ofFlags("--archive=" + points).archive());
         var archive = RestoredArchive.open(settings);
         var lagging = RestoredArchive.open(settings);
         var standby = Restore.open(destination, files.resolve("standby"), Set.of(), true);

@@ -56,6 +56,11 @@ public final class SimulatedArchive implements ObjectStore {
     }
   }
 
+  @Override
+  public void putIfAbsent(String key, Content content, Digest digest) {
+    throw new AssertionError("an archive has no conditional writes");
+  }
+
   /** Like {@link S3Store}, it reads the object's size back. */
   @Override
   public void put(String key, Content content, Digest digest) throws IOException {

@@ -74,6 +74,7 @@ public record FreezeRules(
     public enum Reason {
       NOT_AVAILABLE,
       CONFIRMATION_REQUIRED,
+      PROMOTION_OVERRULED,
       FREEZE_PENDING,
       UNFREEZE_PENDING
     }
@@ -103,6 +104,25 @@ public record FreezeRules(
   /** A node that is cut off may have an outdated state, and its change could take effect late. */
   Optional<Rejection> freezeRejection() {
     return minorityReason().map(reason -> new Rejection(Rejection.Reason.NOT_AVAILABLE, reason));
+  }
+
+  /**
+   * A superseded site must stop, so this needs no majority. A minority may still lead a Raft group.
+   */
+  Optional<Rejection> supersessionRejection(long promotion) {
+    return own.state.hasOverruled(promotion)
+        ? Optional.of(
+            new Rejection(
+                Rejection.Reason.PROMOTION_OVERRULED,
+                "an operator has unfrozen the site since that promotion"))
+        : Optional.empty();
+  }
+
+  /**
+   * Whether a node without a stored state has learned it. A completed freeze is on every majority.
+   */
+  boolean hasHeardMajority() {
+    return minorityReason().isEmpty();
   }
 
   Optional<Rejection> unfreezeRejection(boolean isConfirmed) {

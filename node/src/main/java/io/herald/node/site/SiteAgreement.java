@@ -51,12 +51,14 @@ public final class SiteAgreement {
   private final Path file;
   private final NodeStore store;
   private final Endpoint self;
+  private final CompletableFuture<Done> known = new CompletableFuture<>();
 
   // Guarded by this.
   private Local own;
   private Map<Endpoint, Report> others = Map.of();
   private LocalBroker broker; // null until it has started
   private boolean isWorking;
+  private boolean lacksFile; // only with replication, where a missing state is unknown
 
   public SiteAgreement(ActorSystem<?> system, Path directory, NodeStore store) throws IOException {
     this.system = system;
@@ -67,6 +69,17 @@ public final class SiteAgreement {
             ? Endpoint.parse(NodeActors.endpoint(system.address()))
             : new Endpoint("localhost", 0); // only a key; such a node may have no cluster address
     this.own = Local.startingFrom(read(file));
+    this.lacksFile = store.replication().isPresent() && !FileStatus.exists(file);
+    if (!lacksFile) {
+      known.complete(Done.getInstance());
+    }
+  }
+
+  /**
+   * Completes once this node knows whether the site is frozen, which a new or wiped one does not.
+   */
+  public CompletionStage<Done> whenKnown() {
+    return known;
   }
 
   private static SiteState read(Path file) throws IOException {
@@ -93,26 +106,43 @@ public final class SiteAgreement {
   synchronized void received(Map<Endpoint, Report> reports) {
     others = reports;
     update(same -> same);
+    if (!known.isDone() && broker != null && rules().hasHeardMajority()) {
+      known.complete(Done.getInstance());
+      update(same -> same);
+    }
   }
 
   // ---- requests
 
   /** See {@link io.herald.http.NodeStatus#freeze}. */
-  public synchronized CompletionStage<Done> freeze(boolean isSuperseded) {
-    Optional<Rejection> rejection = rules().freezeRejection();
+  public synchronized CompletionStage<Done> freeze() {
+    return freeze(rules().freezeRejection(), SiteState::freezing, Optional::empty);
+  }
+
+  /** See {@link io.herald.http.NodeStatus#supersede}. */
+  public synchronized CompletionStage<Done> supersede(long promotion) {
+    long step = own.state().superseding(promotion).supersededStep();
+    return freeze(
+        rules().supersessionRejection(promotion),
+        state -> state.superseding(promotion),
+        () ->
+            rules()
+                .supersessionPending(step)
+                .or(() -> unsaved(own.saved().supersededStep() < step)));
+  }
+
+  private CompletionStage<Done> freeze(
+      Optional<Rejection> rejection,
+      UnaryOperator<SiteState> change,
+      Supplier<Optional<String>> alsoPending) {
     if (rejection.isPresent()) {
       return CompletableFuture.failedStage(rejection.get());
     }
-    update(isSuperseded ? SiteState::superseding : SiteState::freezing);
-    long superseded = own.state().supersededStep();
+    update(change);
     return await(
         Reason.FREEZE_PENDING,
         "the freeze is not complete yet",
-        () ->
-            rules()
-                .freezePending()
-                .or(() -> isSuperseded ? rules().supersessionPending(superseded) : Optional.empty())
-                .or(() -> unsaved(own.saved().supersededStep() < superseded)),
+        () -> rules().freezePending().or(alsoPending),
         0);
   }
 
@@ -131,9 +161,10 @@ public final class SiteAgreement {
         0);
   }
 
-  public synchronized CompletionStage<Done> backupStored(long beganMillis, Duration interval) {
+  public synchronized CompletionStage<Done> backupStored(
+      long beganMillis, Duration interval, Optional<String> destination) {
     return changeBackup(
-        state -> state.backedUp(beganMillis, interval.toMillis(), NodeClock.millis()));
+        state -> state.backedUp(beganMillis, interval.toMillis(), destination, NodeClock.millis()));
   }
 
   public synchronized CompletionStage<Done> forgetBackups() {
@@ -174,7 +205,10 @@ public final class SiteAgreement {
     long began = own.state().backup().beganMillis();
     var backup =
         new ClusterResponse.Backup(
-            began, Math.max(0, NodeClock.millis() - began), own.state().backup().intervalMillis());
+            began,
+            Math.max(0, NodeClock.millis() - began),
+            own.state().backup().intervalMillis(),
+            own.state().backup().destinations());
     return new ClusterResponse.Site(
         isOn,
         own.state().hasStandbyTakenOver(),
@@ -215,7 +249,7 @@ public final class SiteAgreement {
     }
     broker.freeze().enter(own.state().phase());
     log(before, own.state().phase());
-    if (!isWorking && own.hasWork()) {
+    if (!isWorking && (own.hasWork() || (lacksFile && known.isDone()))) {
       isWorking = true;
       system.dispatchers().lookup(DispatcherSelector.blocking()).execute(this::work);
     }
@@ -252,13 +286,16 @@ public final class SiteAgreement {
   /** Returns the state that is now on the disk. */
   private SiteState save() throws IOException {
     Local current;
+    boolean isDue;
     synchronized (this) {
       current = own;
+      isDue = own.toStore().isPresent() || (lacksFile && known.isDone());
     }
-    if (current.toStore().isPresent()) {
+    if (isDue) {
       Json.writeFile(file, current.state());
       synchronized (this) {
         own = own.stored(current.state());
+        lacksFile = false;
       }
     }
     return current.state();

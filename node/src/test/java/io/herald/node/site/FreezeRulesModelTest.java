@@ -189,7 +189,7 @@ class FreezeRulesModelTest {
 
     private void freeze(Node node) {
       if (node.rules().freezeRejection().isEmpty()) {
-        node.update(random.nextInt(4) == 0 ? SiteState::superseding : SiteState::freezing);
+        node.update(random.nextInt(4) == 0 ? state -> state.superseding(7) : SiteState::freezing);
       } else {
         reached.add(Situation.REQUEST_IS_REJECTED);
       }

@@ -65,7 +65,7 @@ class FreezeRulesTest {
 
   @Test
   void aFrozenSiteIsSupersededOnlyOnceEveryMemberKnows() {
-    SiteState superseded = FROZEN.superseding();
+    SiteState superseded = FROZEN.superseding(7);
     Report knows = confirming(superseded);
     long step = superseded.supersededStep();
 
@@ -77,10 +77,20 @@ class FreezeRulesTest {
 
   @Test
   void unfreezingASupersededSiteNeedsAConfirmation() {
-    FreezeRules rules = rules(FROZEN.superseding(), Map.of(B, confirming(FROZEN)));
+    FreezeRules rules = rules(FROZEN.superseding(7), Map.of(B, confirming(FROZEN)));
 
     assertThat(rules.unfreezeRejection(false).map(Rejection::reason))
         .hasValue(Reason.CONFIRMATION_REQUIRED);
     assertThat(rules.unfreezeRejection(true)).isEmpty();
+  }
+
+  @Test
+  void aNodeWithoutAMajorityIsSupersededUnlessAnOperatorHasOverruledThat() {
+    assertThat(rules(INITIAL, Map.of()).supersessionRejection(7)).isEmpty();
+    assertThat(
+            rules(FROZEN.superseding(7).unfrozen(), Map.of())
+                .supersessionRejection(7)
+                .map(Rejection::reason))
+        .hasValue(Reason.PROMOTION_OVERRULED);
   }
 }

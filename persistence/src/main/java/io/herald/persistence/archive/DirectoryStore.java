@@ -17,6 +17,7 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -92,6 +93,16 @@ final class DirectoryStore implements ObjectStore {
 
   @Override
   public void put(String key, Content content, Digest digest) throws IOException {
+    put(key, content, digest, true);
+  }
+
+  @Override
+  public void putIfAbsent(String key, Content content, Digest digest) throws IOException {
+    put(key, content, digest, false);
+  }
+
+  private void put(String key, Content content, Digest digest, boolean replaces)
+      throws IOException {
     if (!isInitialized()) {
       Files.write(root.resolve(MARKER), new byte[0]);
       FileSupport.syncDirectory(root);
@@ -104,7 +115,11 @@ final class DirectoryStore implements ObjectStore {
       if (!Digest.of(() -> Files.newInputStream(temporary)).equals(digest)) {
         throw new IOException("the written file does not match its checksum");
       }
-      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+      if (replaces) {
+        Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+      } else {
+        linkIfAbsent(temporary, file);
+      }
     } finally {
       Files.deleteIfExists(temporary);
     }
@@ -112,6 +127,17 @@ final class DirectoryStore implements ObjectStore {
       FileSupport.syncDirectory(at.getParent());
     }
     requireMarker();
+  }
+
+  /** Only a hard link gives a complete file a name without replacing another, also over NFS. */
+  private static void linkIfAbsent(Path complete, Path name) throws IOException {
+    try {
+      Files.createLink(name, complete);
+    } catch (FileSystemException existsOrHasNoLinks) {
+      if (!FileStatus.exists(name)) {
+        Files.move(complete, name);
+      }
+    }
   }
 
   private void write(Content content, Path file) throws IOException {

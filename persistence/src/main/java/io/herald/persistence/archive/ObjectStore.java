@@ -19,6 +19,9 @@ public interface ObjectStore {
   /** Stores an object atomically and durably, and verifies it against the digest. */
   void put(String key, Content content, Digest digest) throws IOException;
 
+  /** Like {@link #put}, but leaves an existing object as it is, even if two calls overlap. */
+  void putIfAbsent(String key, Content content, Digest digest) throws IOException;
+
   /** Reads a range of an object. The object is corrupt unless its size is {@code objectBytes}. */
   byte[] get(String key, long objectBytes, long position, int bytes) throws IOException;
 

@@ -47,6 +47,13 @@ public final class OfflineArchive implements AutoCloseable {
     DirectoryStore.initialize(directory);
   }
 
+  /**
+   * The file that {@link #initialize} creates, and without which a directory is new or unmounted.
+   */
+  public static Path marker(Path directory) {
+    return directory.resolve(DirectoryStore.MARKER);
+  }
+
   /** Like {@link SegmentArchive#verify}, but blocks. */
   public void verify(String key, long bytes, String persistenceId) throws ArchiveException {
     var unused = await(key, () -> ObjectArchive.verify(shared, key, bytes, persistenceId));

@@ -43,6 +43,8 @@ import software.amazon.awssdk.services.s3.model.ServerSideEncryption;
 /** Objects in an S3 bucket. A node without a bucket never loads this class or the AWS SDK. */
 final class S3Store implements ObjectStore {
   private static final int FORBIDDEN = 403;
+  private static final int PRECONDITION_FAILED = 412;
+  private static final int NOT_IMPLEMENTED = 501;
   private static final int RANGE_NOT_SATISFIABLE = 416;
 
   private final ArchiveSettings settings;
@@ -103,11 +105,32 @@ final class S3Store implements ObjectStore {
 
   @Override
   public void put(String key, Content content, Digest digest) throws IOException {
+    put(key, content, digest, null);
+  }
+
+  /** Servers without conditional writes ignore the condition, or reject it as not implemented. */
+  @Override
+  public void putIfAbsent(String key, Content content, Digest digest) throws IOException {
+    try {
+      put(key, content, digest, "*");
+    } catch (IOException failure) {
+      int status = failure.getCause() instanceof S3Exception error ? error.statusCode() : 0;
+      if (status == NOT_IMPLEMENTED) {
+        put(key, content, digest);
+      } else if (status != PRECONDITION_FAILED) {
+        throw failure;
+      }
+    }
+  }
+
+  private void put(String key, Content content, Digest digest, String ifNoneMatch)
+      throws IOException {
     String name = bucket.prefix() + key;
     PutObjectRequest request =
         PutObjectRequest.builder()
             .bucket(bucket.name())
             .key(name)
+            .ifNoneMatch(ifNoneMatch)
             .contentMD5(digest.md5())
             .applyMutation(this::encrypt)
             .build();

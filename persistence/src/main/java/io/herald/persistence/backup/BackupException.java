@@ -18,6 +18,8 @@ public final class BackupException extends IOException {
     OTHER_SITE,
     /** The destination has another follower. */
     OTHER_FOLLOWER,
+    /** An operator has unfrozen the site since the destination was promoted. */
+    OVERRULED,
     /** The destination has no such point. */
     NO_POINT
   }

@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -34,6 +35,7 @@ public final class BackupWriter {
   private long objects;
   private long lastBytes;
   private long checkedLapses;
+  private final AtomicReference<LostObjects> lost = new AtomicReference<>(LostObjects.NONE);
 
   /** The site whose points are stored. */
   public interface Source {
@@ -46,8 +48,10 @@ public final class BackupWriter {
    *
    * @param addedBytes the size of the objects that the attempt has written
    * @param damage what the node could not read, by persistence ID
+   * @param repair says which lost objects the point has replaced
    */
-  public record Stored(PointKey key, long addedBytes, Map<String, String> damage) {}
+  public record Stored(
+      PointKey key, long addedBytes, Map<String, String> damage, Optional<String> repair) {}
 
   BackupWriter(Destination destination, DestinationLease lease) {
     this.destination = destination;
@@ -70,10 +74,9 @@ public final class BackupWriter {
     }
     OptionalLong base = previous;
     previous = OptionalLong.empty();
-    unreadable.retainAll(index.logs().keySet());
-    long due = NodeClock.millis() - lease.periodMillis();
-    List<Position> rewinds = Rewrites.choose(index, due, REWRITE_BYTES + lastBytes, unreadable);
-    Set<String> intact = intact(rewinds);
+    LostObjects missing = lost.get();
+    List<Position> rewinds = rewinds(missing);
+    Set<String> intact = intact(rewinds, missing);
     for (Position rewind : rewinds) {
       index.forgetEmptyDamage(rewind);
     }
@@ -85,6 +88,7 @@ public final class BackupWriter {
       }
       lease.allow(stream.format());
       index.allow(stream.format());
+      destination.reserve();
       var uploads =
           new Uploads(
               destination.bucket(),
@@ -92,15 +96,34 @@ public final class BackupWriter {
               content -> DataKey.of(number, lease.id(), objects++, content));
       Point point = inTransit(() -> stream.read(guarded(uploads, intact), progress));
       uploads.finish();
-      Stored stored = commit(number, point, uploads.bytes());
+      Stored stored = commit(number, point, uploads.bytes(), missing);
+      lost.compareAndSet(missing, LostObjects.NONE);
       previous = OptionalLong.of(point.id());
       return stored;
     }
   }
 
-  private Set<String> intact(List<Position> rewinds) {
+  /** A search for what the newest point has lost. It may run on another thread. */
+  IoCallable<LostObjects> lossSearch() {
+    PointKey point = newest;
+    Set<DataKey> used = index.objects();
+    return () -> {
+      LostObjects found = LostObjects.find(destination, point, used);
+      lost.set(found);
+      return found;
+    };
+  }
+
+  private List<Position> rewinds(LostObjects missing) {
+    unreadable.retainAll(index.logs().keySet());
+    long due = NodeClock.millis() - lease.periodMillis();
+    return Rewrites.choose(index, due, REWRITE_BYTES + lastBytes, unreadable, missing);
+  }
+
+  private Set<String> intact(List<Position> rewinds, LostObjects missing) {
     Set<String> intact = rewinds.stream().map(Position::id).collect(Collectors.toSet());
     intact.removeAll(rewinds.isEmpty() ? Set.of() : index.damage().keySet());
+    intact.removeIf(id -> index.logs().get(id).stream().anyMatch(missing::has));
     return intact;
   }
 
@@ -143,6 +166,9 @@ public final class BackupWriter {
     }
     newest = found.orElse(null);
     chainStart = reader.chainStart();
+    if (newest != null) {
+      lost.set(LostObjects.find(destination, newest, reader.index().objects()));
+    }
     index = reader.index();
   }
 
@@ -172,9 +198,14 @@ public final class BackupWriter {
     checkedLapses = lapses;
   }
 
-  private Stored commit(long number, Point point, long addedBytes) throws IOException {
+  private Stored commit(long number, Point point, long addedBytes, LostObjects missing)
+      throws IOException {
+    if (!missing.data().isEmpty() && index.entries().anyMatch(missing::has)) {
+      throw new IOException("the node has not sent the data of the missing objects");
+    }
     boolean startsChain =
         chainStart == null
+            || missing.lacksIndex()
             || point.endedMillis() - chainStart.endedMillis() >= lease.periodMillis()
             || number - chainStart.number() >= Destination.CHAIN_MAX;
     ByteBuffer encoded = ByteBuffer.wrap(index.encode(point.site(), startsChain));
@@ -191,15 +222,20 @@ public final class BackupWriter {
             !damage.isEmpty(),
             Frames.checksum(encoded),
             encoded.remaining());
+    store(key, encoded);
+    lastBytes = addedBytes;
+    return new Stored(
+        key, addedBytes + encoded.remaining(), damage, missing.describe(destination.location()));
+  }
+
+  private void store(PointKey key, ByteBuffer encoded) throws IOException {
     lease.check();
     checkIsNewest();
     var unused = Workers.await(destination.bucket().put(key.key(), encoded));
     index.markStored();
     newest = key;
-    chainStart = startsChain ? key : chainStart;
-    lastBytes = addedBytes;
-    lease.update(before -> before.withLast(number));
+    chainStart = key.startsChain() ? key : chainStart;
+    lease.update(before -> before.withLast(key.number()));
     checkIsNewest();
-    return new Stored(key, addedBytes + encoded.remaining(), damage);
   }
 }

@@ -76,9 +76,20 @@ final class Bucket implements AutoCloseable {
           ? missing(key)
           : damaged(key, known.getMessage());
     }
-    return new IOException(
-        "cannot %s %s/%s: %s".formatted(verb, location, key, FileErrors.describe(failure)),
-        failure);
+    String message =
+        "cannot %s %s/%s: %s".formatted(verb, location, key, FileErrors.describe(failure));
+    return verb.equals("write")
+        ? new WriteException(message, failure)
+        : new IOException(message, failure);
+  }
+
+  /** A write has failed, perhaps for lack of space. Each vendor has its own error for that. */
+  static final class WriteException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    private WriteException(String message, Throwable cause) {
+      super(message, cause);
+    }
   }
 
   CompletableFuture<?> put(String key, ByteBuffer heap) {
@@ -116,10 +127,25 @@ final class Bucket implements AutoCloseable {
   }
 
   void putSmall(String key, DataFormat format, Frames.Content content) throws IOException {
+    var unused = Workers.await(put(key, ByteBuffer.wrap(small(format, content))));
+  }
+
+  void putSmallIfAbsent(String key, DataFormat format, Frames.Content content) throws IOException {
+    byte[] bytes = small(format, content);
+    ObjectStore.Content object = () -> new ByteArrayInputStream(bytes);
+    IoCallable<String> request =
+        () -> {
+          store.putIfAbsent(key, object, ObjectStore.Digest.of(object));
+          return key;
+        };
+    var unused = Workers.await(submit("write", key, request));
+  }
+
+  private static byte[] small(DataFormat format, Frames.Content content) {
     ByteBuffer object = ByteBuffer.allocate(SMALL_BYTES);
-    object.putInt(0).putInt(Frames.version(format)).put(Frames.encode(content)).clear();
+    object.putInt(0).putInt(Frames.version(format)).put(Frames.encode(content));
     object.putInt(0, Frames.checksum(object.slice(Integer.BYTES, SMALL_BYTES - Integer.BYTES)));
-    var unused = Workers.await(put(key, object));
+    return object.array();
   }
 
   record Small(DataFormat format, DataInputStream content) {}

@@ -2,7 +2,9 @@ package io.herald.persistence.backup;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.file.IoCallable;
 import io.herald.common.format.LaterFormatException;
+import io.herald.common.retry.LogLimit;
 import io.herald.persistence.backup.BackupException.Kind;
 import io.herald.persistence.backup.BackupWriter.Stored;
 import io.herald.persistence.backup.PointSink.Progress;
@@ -26,8 +28,12 @@ public final class ContinuousBackup {
   private static final Duration RETRY = Duration.ofSeconds(1);
   private static final Duration EXPIRY_RETRY = Duration.ofMinutes(1);
 
-  private final ExecutorService background = NodeRuntime.current().pool("herald-backup-upkeep", 2);
+  /** The first failure frees the reserve, and the second all that may expire. */
+  private static final int WRITE_ATTEMPTS = 3;
+
+  private final ExecutorService background = NodeRuntime.current().pool("herald-backup-upkeep", 3);
   private final StopRequest endOfRenewals = new StopRequest();
+  private final StopRequest endOfFence = new StopRequest();
   private final Site site;
   private final Destination destination;
   private final Duration interval;
@@ -37,16 +43,36 @@ public final class ContinuousBackup {
   private final PointExpiry expiry;
   private CompletableFuture<?> expiryRun = CompletableFuture.completedFuture(null);
   private long expiryNanos;
+  private boolean isPrepared;
   private boolean hasStored;
-  private boolean hasFrozen;
+  private int failedWrites; // attempts in a row
+  private final LogLimit reclaims = new LogLimit(EXPIRY_RETRY);
 
   /** The site that is backed up. Each call blocks. */
   public interface Site extends BackupWriter.Source {
+    /** Checks that it may be backed up to the destination, before that is first used. */
+    default void prepare() throws IOException {}
+
     /** Says that a backup of all topics has been stored. Returns a warning if that fails. */
     Optional<String> reportStored(long beganMillis, Duration interval);
 
-    /** Freezes the site as a superseded one. Returns false while some nodes have yet to confirm. */
-    boolean freeze() throws IOException;
+    /**
+     * Freezes the site as a superseded one, from another thread than the other calls. Consecutive
+     * calls should reach different nodes, which may be cut off from each other.
+     *
+     * @param siteId a node of any other site must not be frozen
+     * @param promotion positive, and the same for all calls about one promotion
+     */
+    FreezeState freeze(String siteId, long promotion) throws IOException;
+  }
+
+  /** How far a superseded site has frozen. */
+  public enum FreezeState {
+    /** Some nodes have yet to confirm. */
+    PENDING,
+    FROZEN,
+    /** An operator has unfrozen it despite this promotion. */
+    OVERRULED
   }
 
   /** The site has rejected a call for a reason that waiting cannot fix. */
@@ -58,7 +84,10 @@ public final class ContinuousBackup {
     }
   }
 
-  /** Is told what a follower does. Only {@link #expiryFailed} is called on another thread. */
+  /**
+   * Is told what a follower does. Failures of an expiry and the steps of a freeze arrive on other
+   * threads.
+   */
   public interface Listener {
     /** An attempt at a point begins. */
     Progress attempting();
@@ -75,8 +104,10 @@ public final class ContinuousBackup {
 
     void releaseFailed(IOException failure);
 
-    /** A standby has been promoted, and the site is not frozen yet. */
+    /** A standby has been promoted. */
     void freezing();
+
+    void freezeFailed(IOException failure);
 
     /** The superseded site is frozen, and its final point has been stored. */
     void frozen(PointKey last);
@@ -110,13 +141,15 @@ public final class ContinuousBackup {
 
   /** Stores one point, and returns what the node could not read. */
   public List<String> storeOne(Progress progress, Consumer<String> warnings) throws IOException {
-    if (destination.promoted().isPresent()) {
+    site.prepare();
+    if (destination.promotion().isPresent()) {
       throw new IOException(
           destination.location() + " has been promoted to a standby; use a new destination");
     }
     background.execute(this::renew);
     try {
-      Stored stored = writer.takePoint(site, progress);
+      Stored stored = takeOne(progress);
+      stored.repair().ifPresent(warnings);
       if (stored.damage().isEmpty()) {
         site.reportStored(stored.key().beganMillis(), interval).ifPresent(warnings);
       }
@@ -127,20 +160,57 @@ public final class ContinuousBackup {
     }
   }
 
+  private Stored takeOne(Progress progress) throws IOException {
+    while (true) {
+      try {
+        return writer.takePoint(site, progress);
+      } catch (Bucket.WriteException failure) {
+        if (failedWrites + 1 == WRITE_ATTEMPTS) {
+          throw failure;
+        }
+        makeRoom();
+      }
+    }
+  }
+
+  /** Called after a failed write, which may mean that the destination is full. */
+  private void makeRoom() {
+    destination.releaseReserve();
+    boolean mayExpire = lease.head().isPresent() && newest().isPresent() && expiryRun.isDone();
+    if (++failedWrites >= WRITE_ATTEMPTS - 1
+        && mayExpire
+        && reclaims.allows(NodeClock.monotonicNanos())) {
+      try {
+        expiry.reclaim(newest().orElseThrow());
+      } catch (IOException failure) {
+        reclaims.reset();
+        listener.expiryFailed(failure);
+      }
+    }
+  }
+
   /**
    * Stores points until it is stopped, or until a superseded site has been frozen.
    *
-   * @throws IOException if the first point fails for a reason that waiting cannot fix, or if
-   *     another follower takes over
+   * @throws IOException if the first point fails for a reason that waiting cannot fix, if another
+   *     follower takes over, or if an operator unfreezes the superseded site
    */
   public void follow(StopRequest stop) throws IOException {
+    var fence = new Fence(destination, site, interval, listener);
     background.execute(this::renew);
+    background.execute(() -> fence.watch(endOfFence));
     try {
       while (!stop.isRequested()) {
+        if (fence.is(FreezeState.OVERRULED)) {
+          throw new BackupException(
+              Kind.OVERRULED,
+              "this site has been unfrozen since %s was promoted; back it up to a new destination"
+                  .formatted(destination.location()));
+        }
         long start = NodeClock.monotonicNanos();
         Duration wait = interval;
         try {
-          if (next(stop)) {
+          if (next(stop, fence)) {
             return;
           }
         } catch (IOException failure) {
@@ -158,47 +228,44 @@ public final class ContinuousBackup {
   }
 
   /** Returns true once the last point of a superseded site has been stored. */
-  private boolean next(StopRequest stop) throws IOException {
+  private boolean next(StopRequest stop, Fence fence) throws IOException {
+    if (!isPrepared) {
+      site.prepare();
+      isPrepared = true;
+    }
     Stored stored = writer.takePoint(site, stop.aborting(listener.attempting()));
     PointKey key = stored.key();
     hasStored = true;
+    failedWrites = 0;
+    reclaims.reset();
     listener.stored(stored);
     listener.reported(key, site.reportStored(key.beganMillis(), interval));
-    // Only a stored point proves that the node belongs to the superseded site.
-    if (destination.promoted().isPresent()) {
-      return fence(key);
+    if (key.isFinal() && fence.is(FreezeState.FROZEN)) {
+      listener.frozen(key);
+      return true;
     }
-    startExpiry(key);
+    startExpiry(key, fence);
     return false;
   }
 
-  private boolean fence(PointKey stored) throws IOException {
-    if (!hasFrozen && !stored.isFinal()) {
-      listener.freezing();
-      hasFrozen = true;
-    }
-    boolean isDone = site.freeze() && stored.isFinal();
-    if (isDone) {
-      listener.frozen(stored);
-    }
-    return isDone;
-  }
-
   /** Expiry can take minutes, so it must not delay the points. A failed run is retried later. */
-  private void startExpiry(PointKey newest) {
+  private void startExpiry(PointKey newest, Fence fence) {
     boolean hasJustFailed =
         expiryRun.isCompletedExceptionally()
             && NodeClock.monotonicNanos() - expiryNanos < EXPIRY_RETRY.toNanos();
-    if (expiryRun.isDone() && !hasJustFailed && expiry.isDue(newest)) {
+    if (expiryRun.isDone() && !hasJustFailed && expiry.isDue(newest) && !fence.hasSeenPromotion()) {
       var run = new CompletableFuture<Void>();
       expiryRun = run;
       expiryNanos = NodeClock.monotonicNanos();
-      background.execute(() -> expire(newest, run));
+      IoCallable<LostObjects> search = writer.lossSearch();
+      background.execute(() -> expire(newest, search, run));
     }
   }
 
-  private void expire(PointKey newest, CompletableFuture<Void> run) {
+  private void expire(
+      PointKey newest, IoCallable<LostObjects> search, CompletableFuture<Void> run) {
     try {
+      var unused = search.run(); // first, because a lost index can make the expiry fail
       expiry.expire(newest);
       run.complete(null);
     } catch (IOException | RuntimeException failure) {
@@ -219,6 +286,9 @@ public final class ContinuousBackup {
       throw failure;
     }
     listener.failed(failure, isPermanent);
+    if (failure instanceof Bucket.WriteException) {
+      makeRoom();
+    }
   }
 
   private void renew() {
@@ -233,6 +303,7 @@ public final class ContinuousBackup {
 
   private void release() {
     endOfRenewals.request();
+    endOfFence.request();
     background.shutdown();
     try {
       lease.release();

@@ -7,6 +7,7 @@ import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.archive.Workers;
 import io.herald.persistence.backup.BackupException.Kind;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -16,7 +17,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.SplittableRandom;
 import java.util.concurrent.CompletableFuture;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The points of one site in a directory or an S3 bucket. Thread-safe and blocking; every
@@ -25,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
  * <pre>
  * state/head          see {@link Head}
  * state/superseded    exists once a standby has been promoted; has the point that it uses
+ * state/reserve       filler, whose deletion makes room for a promotion or an expiry
  * points/N/KEY        the {@link Index} of a point, written after its data; see {@link PointKey}
  * data/N/KEY          the blocks of pieces; see {@link DataKey}
  * </pre>
@@ -33,10 +38,17 @@ public final class Destination implements AutoCloseable {
   /** The most points in a chain, so that two directories of points contain all of it. */
   static final int CHAIN_MAX = 1000;
 
+  private static final Logger LOG = LoggerFactory.getLogger(Destination.class);
+
   static final String HEAD = "state/head";
   private static final String SUPERSEDED = "state/superseded";
 
+  private static final String RESERVE = "state/reserve";
+  private static final int RESERVE_BYTES = 256 << 10;
+  private static final int PROMOTION_ATTEMPTS = 3;
+
   private final Bucket bucket;
+  private volatile boolean hasReserve;
 
   /** Uses any object store. {@code location} is for messages. */
   public Destination(ObjectStore store, String location, Duration timeout) {
@@ -77,6 +89,26 @@ public final class Destination implements AutoCloseable {
 
   void write(Head head) throws IOException {
     bucket.putSmall(HEAD, head.format(), head::write);
+  }
+
+  /** Sets some space aside. Call it before storing data. */
+  void reserve() throws IOException {
+    if (!hasReserve) {
+      var filler = new byte[RESERVE_BYTES];
+      new SplittableRandom(0).nextBytes(filler); // a file system may compress it
+      var unused = Workers.await(bucket.put(RESERVE, ByteBuffer.wrap(filler)));
+      hasReserve = true;
+    }
+  }
+
+  /** Frees that space. A failure is ignored, because the write that needs the space reports one. */
+  void releaseReserve() {
+    hasReserve = false;
+    try {
+      bucket.deleteAll(List.of(RESERVE));
+    } catch (IOException failure) {
+      LOG.debug("Cannot delete the reserve", failure);
+    }
   }
 
   /** The site ID that the destination belongs to. Fails if it has no point. */
@@ -183,35 +215,52 @@ public final class Destination implements AutoCloseable {
                     "no point ended by %s; the oldest ended at %s".formatted(at.get(), oldest)));
   }
 
+  /** The number and the ID of the point that a standby has been promoted with. */
+  record Promotion(long number, long id) {}
+
+  /** Empty unless a standby has been promoted. It needs no index, so damage cannot hide that. */
+  Optional<Promotion> promotion() throws IOException {
+    Optional<Bucket.Small> stored = bucket.getSmall(SUPERSEDED);
+    return stored.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            new Promotion(stored.get().content().readLong(), stored.get().content().readLong()));
+  }
+
   /** The point that a standby has been promoted with; empty if none has. */
   public Optional<PointKey> promoted() throws IOException {
-    Optional<Bucket.Small> stored = bucket.getSmall(SUPERSEDED);
-    if (stored.isEmpty()) {
+    Promotion mark = promotion().orElse(null);
+    if (mark == null) {
       return Optional.empty();
     }
-    long number = stored.get().content().readLong();
-    long id = stored.get().content().readLong();
     return Optional.of(
-        listAround(number).stream()
-            .filter(point -> point.id() == id)
+        listAround(mark.number()).stream()
+            .filter(point -> point.id() == mark.id())
             .findAny()
-            .orElseThrow(() -> missingIndex(number)));
+            .orElseThrow(() -> missingIndex(mark.number())));
   }
 
   /**
-   * Marks the site as superseded, which makes its follower freeze it. Returns the point for the
-   * standby, which is the same for every call.
+   * Marks the site as superseded, which makes its follower freeze it. Returns the point for all
+   * standbys, which is the one that the first call has proposed.
    */
-  public PointKey promote() throws IOException {
-    if (promoted().isEmpty()) {
-      PointKey newest = select(Optional.empty());
-      bucket.putSmall(
-          SUPERSEDED,
-          DataFormat.OLDEST, // it only names a point
-          out -> {
-            out.writeLong(newest.number());
-            out.writeLong(newest.id());
-          });
+  PointKey promote(PointKey proposed) throws IOException {
+    for (int attempt = 1; promotion().isEmpty(); attempt++) {
+      try {
+        bucket.putSmallIfAbsent(
+            SUPERSEDED,
+            DataFormat.OLDEST, // it only names a point
+            out -> {
+              out.writeLong(proposed.number());
+              out.writeLong(proposed.id());
+            });
+        break;
+      } catch (Bucket.WriteException failure) { // S3 also fails one of two overlapping writes
+        if (attempt == PROMOTION_ATTEMPTS) {
+          throw failure;
+        }
+        releaseReserve();
+      }
     }
     return promoted().orElseThrow(() -> bucket.missing(SUPERSEDED));
   }

@@ -15,7 +15,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
@@ -93,6 +95,10 @@ final class Index {
 
   Stream<Entry> entries() {
     return logs.values().stream().flatMap(List::stream);
+  }
+
+  Set<DataKey> objects() {
+    return entries().flatMap(entry -> entry.object().stream()).collect(Collectors.toSet());
   }
 
   List<Position> positions() {

@@ -1,7 +1,9 @@
 package io.herald.persistence.backup;
 
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.persistence.archive.Workers;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -36,9 +38,60 @@ record PointExpiry(Destination destination, DestinationLease lease) {
    * once the site has been superseded.
    */
   void expire(PointKey newest) throws IOException {
-    if (!isDue(newest) || destination.promoted().isPresent()) {
-      return;
+    if (isDue(newest) && destination.promotion().isEmpty()) {
+      run(newest);
     }
+  }
+
+  /**
+   * Frees all space that the time to keep allows, for a destination that may be full. Unlike {@link
+   * #expire}, it waits neither for a restore in progress nor for the end of a chain.
+   */
+  void reclaim(PointKey newest) throws IOException {
+    if (destination.promotion().isEmpty()) {
+      run(newest);
+      run(newest); // first, because a complete index may need more space than the reserve had
+      if (startChainAtOldestNeeded(newest)) {
+        run(newest);
+        run(newest);
+      }
+    }
+  }
+
+  /**
+   * Replaces the index of the oldest point that must be kept with a complete one, if it has none.
+   */
+  private boolean startChainAtOldestNeeded(PointKey newest) throws IOException {
+    Head head = lease.check();
+    List<PointKey> points = destination.list(PointKey.PREFIX);
+    PointKey oldest =
+        points.stream()
+            .filter(
+                point ->
+                    isOldEnough(point, head, nowMillis(newest)) && point.number() > head.first())
+            .filter(point -> !point.startsChain())
+            .reduce((older, newer) -> newer)
+            .orElse(null);
+    if (oldest == null
+        || points.stream()
+            .anyMatch(it -> it.number() == oldest.number() && it.id() != oldest.id())) {
+      return false;
+    }
+    var reader = new PointReader(destination);
+    reader.moveTo(oldest);
+    var index = ByteBuffer.wrap(reader.index().encode(reader.point().site(), true));
+    lease.check();
+    var unused = Workers.await(destination.bucket().put(oldest.startingChain(index).key(), index));
+    destination.bucket().deleteAll(List.of(oldest.key()));
+    return true;
+  }
+
+  /** Whether the points before this one may expire. */
+  private static boolean isOldEnough(PointKey point, Head head, long nowMillis) {
+    return point.number() < head.last() && point.endedMillis() <= nowMillis - head.keepMillis();
+  }
+
+  private void run(PointKey newest) throws IOException {
     long now = nowMillis(newest);
     Head before = lease.check();
     List<PointKey> points = destination.list(PointKey.PREFIX);
@@ -48,8 +101,7 @@ record PointExpiry(Destination destination, DestinationLease lease) {
         points.stream()
             // All later points descend from one that has its number to itself.
             .filter(point -> point.startsChain() && counts.get(point.number()) == 1)
-            .filter(point -> point.number() < before.last())
-            .filter(point -> point.endedMillis() <= now - before.keepMillis())
+            .filter(point -> isOldEnough(point, before, now))
             .mapToLong(PointKey::number)
             .reduce(before.first(), Math::max);
     // A late write can restore an old head, whose first point another follower has since expired.

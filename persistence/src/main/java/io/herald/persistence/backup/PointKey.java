@@ -1,5 +1,6 @@
 package io.herald.persistence.backup;
 
+import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.Locale;
 import java.util.Optional;
@@ -11,7 +12,7 @@ import java.util.regex.Pattern;
  * therefore reads no object.
  *
  * @param number counts from 1. Two points have the same number only if one follower has replaced
- *     another in the middle of a point
+ *     another in the middle of a point, or while an index is replaced by a complete one
  * @param id see {@link Point#id}
  * @param parent the ID of the point whose index this one's continues; 0 if its index is complete
  * @param bytes the stored size of all that the point contains
@@ -80,6 +81,21 @@ public record PointKey(
 
   boolean startsChain() {
     return parent == 0;
+  }
+
+  /** The same point with an index that is complete. */
+  PointKey startingChain(ByteBuffer index) {
+    return new PointKey(
+        number,
+        beganMillis,
+        endedMillis,
+        id,
+        0,
+        bytes,
+        isFinal,
+        isDamaged,
+        Frames.checksum(index),
+        index.remaining());
   }
 
   Point of(String site) {

@@ -11,7 +11,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 
 /**
  * Reads the points of a {@link Destination}. Moving to a later point reads only the indexes in
@@ -34,11 +33,7 @@ final class PointReader {
   static Set<DataKey> objectsOf(Destination destination, PointKey point) throws IOException {
     var reader = new PointReader(destination);
     reader.moveTo(point);
-    return reader
-        .index
-        .entries()
-        .flatMap(entry -> entry.object().stream())
-        .collect(Collectors.toSet());
+    return reader.index.objects();
   }
 
   Index index() {

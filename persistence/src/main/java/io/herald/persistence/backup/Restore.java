@@ -289,16 +289,14 @@ public final class Restore implements AutoCloseable {
         return;
       }
       forget(id);
-      try {
-        write(piece, blocks);
-      } catch (IOException failure) {
-        store.delete(id); // so that the next attempt does not continue a partial write
-        throw failure;
-      }
+      write(piece, blocks);
       if (piece.isDamaged()) {
         damage.put(id, piece.damage());
       }
       applied.put(id, piece);
+      if (piece.isCompressible()) {
+        store.compress(id);
+      }
       if (archive != null && !damage.containsKey(id) && archive.archiveIfComplete(store, piece)) {
         deleted(id);
       }
@@ -317,9 +315,6 @@ public final class Restore implements AutoCloseable {
         store.replace(piece.id(), piece.deletedTo(), piece.hasSnapshot(), blocks);
       } else {
         store.append(piece.id(), blocks);
-      }
-      if (piece.isCompressible()) {
-        store.compress(piece.id());
       }
     }
 

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
 /**
  * Chooses the logs whose packed pieces a follower fetches again as one piece. Otherwise an idle log
  * would keep an old pack from expiring, and a restore would have to read every pack. Damaged pieces
- * are fetched again too, because the node may have been repaired.
+ * are fetched again too, because the node may have been repaired, and so are lost ones.
  */
 final class Rewrites {
   /** The pieces that all logs together may have in packs, which bounds the size of the index. */
@@ -31,17 +31,21 @@ final class Rewrites {
    * @param skipped the logs that must stay as they are
    * @param budgetBytes no further log is chosen once this much has been
    */
-  static List<Position> choose(Index index, long dueMillis, long budgetBytes, Set<String> skipped) {
+  static List<Position> choose(
+      Index index, long dueMillis, long budgetBytes, Set<String> skipped, LostObjects lost) {
     int piecesMax = Math.max(PIECES_PER_LOG_MIN, PIECES_MAX / Math.max(1, index.logs().size()));
     List<Position> positions = new ArrayList<>();
     long bytes = 0;
     for (List<Entry> log : index.logs().values()) {
-      int first = firstToFetch(log);
+      OptionalInt firstLost = first(log, lost::has);
+      int first = firstLost.orElseGet(() -> firstToFetch(log));
       List<Entry> rest = log.subList(first, log.size());
-      if (!rest.isEmpty()
-          && bytes < budgetBytes
-          && !skipped.contains(log.get(0).piece().id())
-          && (rest.get(0).storedMillis() <= dueMillis || rest.size() > piecesMax)) {
+      boolean isDue =
+          !rest.isEmpty()
+              && bytes < budgetBytes
+              && !skipped.contains(log.get(0).piece().id())
+              && (rest.get(0).storedMillis() <= dueMillis || rest.size() > piecesMax);
+      if (isDue || firstLost.isPresent()) {
         bytes += LOG_BYTES + rest.stream().mapToLong(Entry::bytes).sum();
         Position kept =
             first == 0 ? Position.start(log.get(0).piece().id()) : log.get(first - 1).piece().end();

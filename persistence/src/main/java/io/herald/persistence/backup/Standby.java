@@ -1,19 +1,32 @@
 package io.herald.persistence.backup;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.format.LaterFormatException;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.journal.DataDirectoryException;
+import io.herald.persistence.journal.RestoredStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Keeps a data directory at the newest point of a destination, and promotes it. Blocking. */
 public final class Standby {
+  private static final Logger LOG = LoggerFactory.getLogger(Standby.class);
+
   private static final Duration POLL = Duration.ofSeconds(1);
   private static final Duration LOCK_POLL = Duration.ofMillis(200);
+
+  /** An attempt that fails, as on a full disk, may have downloaded a lot. */
+  private static final Backoff RETRY = new Backoff(POLL, Duration.ofSeconds(15));
+
+  /** How often a promotion moves to the newest point. The first move can take hours. */
+  private static final int CATCH_UPS_MAX = 3;
 
   private final Destination destination;
   private final Path directory;
@@ -51,24 +64,77 @@ public final class Standby {
    * Applies each new point until it is stopped or the destination is promoted, and then completes
    * the directory.
    *
+   * @return empty if a promotion of this directory has completed it instead
    * @throws IOException if it is stopped while the directory is not at a point
    */
-  public PointCheck.Result follow(StopRequest stop) throws IOException {
+  public Optional<PointCheck.Result> follow(StopRequest stop) throws IOException {
     awaitFirstPoint(stop);
-    try (Restore restore = open()) {
-      boolean isPromoted = false;
-      while (!isPromoted && !stop.isRequested()) {
-        try {
-          isPromoted = advance(restore, stop);
-        } catch (IOException failure) {
-          listener.failed(failure);
+    var promotion = new PromotionRequest(directory);
+    while (true) {
+      try (Restore restore = open()) {
+        if (!followUntil(promotion, restore, stop)) {
+          return Optional.of(complete(restore));
         }
-        var unused = stop.await(isPromoted ? Duration.ZERO : POLL);
+        prepareHandOver(restore);
       }
-      if (restore.point().isEmpty()) {
-        throw new IOException("it was stopped before a point was complete");
+      while (promotion.isPending() && !stop.await(LOCK_POLL)) {
+        // The promotion has the directory.
       }
-      return restore.complete();
+      if (stop.isRequested() && RestoredStore.isIncomplete(directory)) {
+        throw new IOException("it was stopped before a promotion was complete");
+      } else if (stop.isRequested() || isPromotedAndComplete()) {
+        return Optional.empty();
+      }
+    }
+  }
+
+  /** Returns true if a promotion wants the directory, and false if it is time to complete it. */
+  private boolean followUntil(PromotionRequest promotion, Restore restore, StopRequest stop)
+      throws IOException {
+    long dueNanos = NodeClock.monotonicNanos();
+    for (int failures = 0; !stop.isRequested(); ) {
+      if (promotion.isPending()) {
+        return true;
+      }
+      try {
+        if (NodeClock.monotonicNanos() - dueNanos >= 0) {
+          if (advance(restore, stop)) {
+            return false;
+          }
+          failures = 0;
+        }
+      } catch (IOException failure) {
+        listener.failed(failure);
+        dueNanos = NodeClock.monotonicNanos() + RETRY.exactDelay(failures++).toNanos();
+      }
+      var unused = stop.await(POLL);
+    }
+    return false;
+  }
+
+  private static PointCheck.Result complete(Restore restore) throws IOException {
+    if (restore.point().isEmpty()) {
+      throw new IOException("it was stopped before a point was complete");
+    }
+    return restore.complete();
+  }
+
+  /** The promotion would have to read all of an incomplete directory. */
+  private void prepareHandOver(Restore restore) {
+    try {
+      var unused = complete(restore);
+    } catch (IOException failure) {
+      LOG.debug("The promotion gets an incomplete directory", failure);
+    }
+  }
+
+  /** If that is unknown, opening the directory again decides: it rejects one that a node uses. */
+  private boolean isPromotedAndComplete() {
+    try {
+      return destination.promotion().isPresent() && !RestoredStore.isIncomplete(directory);
+    } catch (IOException failure) {
+      listener.failed(failure);
+      return false;
     }
   }
 
@@ -117,17 +183,31 @@ public final class Standby {
     return promoted.isPresent();
   }
 
-  /** Fences the original site, and completes the directory at the same point as all others. */
+  /**
+   * Completes the directory at the same point as all others, and fences the original site. It
+   * fences only once the directory is at a point, or a full disk would leave no site that serves.
+   */
   public PointCheck.Result promote(Progress progress) throws IOException {
     checkDestination();
-    try (Restore restore = openToPromote()) {
-      restore.moveTo(destination.promote(), progress);
+    try (var request = new PromotionRequest(directory);
+        Restore restore = openToPromote(request)) {
+      PointKey ready = null;
+      for (int n = 0; n < CATCH_UPS_MAX && destination.promotion().isEmpty(); n++) {
+        PointKey newest = destination.select(Optional.empty());
+        if (newest.equals(ready)) {
+          break;
+        }
+        restore.moveTo(newest, progress);
+        ready = newest;
+      }
+      PointKey agreed =
+          ready == null ? destination.promoted().orElseThrow() : destination.promote(ready);
+      restore.moveTo(agreed, progress);
       return restore.complete();
     }
   }
 
-  /** Fences nothing if the directory is unusable. A running follower ends when it is promoted. */
-  private Restore openToPromote() throws IOException {
+  private Restore openToPromote(PromotionRequest request) throws IOException {
     for (boolean isFirst = true; ; isFirst = false) {
       try {
         return open();
@@ -135,9 +215,9 @@ public final class Standby {
         if (!failure.isLocked()) {
           throw failure;
         } else if (isFirst) {
-          var unused = destination.promote();
           listener.locked(failure);
         }
+        request.make();
         NodeRuntime.current().pause(LOCK_POLL.toNanos());
       }
     }

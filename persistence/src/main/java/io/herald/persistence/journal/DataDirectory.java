@@ -59,6 +59,7 @@ public final class DataDirectory implements AutoCloseable {
   static final String RESTORING = "restoring";
   public static final String FORMAT_FILE = "format";
   public static final String NSQD_IMPORT = "nsqd-import";
+  public static final String PROMOTING = "promoting";
   public static final String RAFT = "raft";
 
   /** Every file and subdirectory that Herald may create at the top level of a data directory. */
@@ -87,6 +88,7 @@ public final class DataDirectory implements AutoCloseable {
           "journal",
           LOCK,
           NSQD_IMPORT,
+          PROMOTING,
           RAFT,
           "raft.gone",
           "raft.new",

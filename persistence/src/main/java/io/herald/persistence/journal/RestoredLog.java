@@ -122,6 +122,25 @@ final class RestoredLog {
     }
   }
 
+  /** Where the log ends. */
+  record End(long bytes, long highest, long fingerprint) {}
+
+  /** Empty if it has no file yet. */
+  Optional<End> end() {
+    return Optional.of(new End(file.end(), highest, fingerprint)).filter(any -> file.isCreated());
+  }
+
+  /** Undoes an append that has failed. */
+  void truncate(End end) throws IOException {
+    try (Storage.File target = DISK.open(file.path())) {
+      target.truncate(end.bytes());
+    }
+    file.end(end.bytes());
+    file.index().dropFrom(end.bytes());
+    highest = end.highest();
+    fingerprint = end.fingerprint();
+  }
+
   void append(RecordBlocks.Reader records) throws IOException {
     if (!records.next()) {
       return;
@@ -176,6 +195,9 @@ final class RestoredLog {
       try (Storage.File target = DISK.create(temporary)) {
         var unused =
             CompressedFileWriter.write(original, file.end(), id, file.firstSequenceNr(), target);
+      } catch (IOException failure) {
+        DISK.delete(temporary);
+        throw failure;
       }
     }
     DISK.delete(file.indexPath());

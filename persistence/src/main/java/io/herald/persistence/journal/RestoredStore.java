@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -59,6 +60,11 @@ public final class RestoredStore implements AutoCloseable {
       store.close();
       throw failure;
     }
+  }
+
+  /** Whether a restore has begun in a directory, and has not completed. */
+  public static boolean isIncomplete(Path directory) throws IOException {
+    return FileStatus.exists(directory.resolve(DataDirectory.RESTORING));
   }
 
   private static void checkUnused(Path directory, String site, boolean updates) throws IOException {
@@ -168,20 +174,43 @@ public final class RestoredStore implements AutoCloseable {
     if (blocks.hasRemaining() || deletedTo > 0) {
       RestoredLog log = RestoredLog.create(data, persistenceId, deletedTo);
       logs.put(persistenceId, log);
-      if (hasSnapshot && records.next()) {
-        log.writeSnapshot(records.header(), records.body());
+      try {
+        if (hasSnapshot && records.next()) {
+          log.writeSnapshot(records.header(), records.body());
+        }
+        log.append(records);
+      } catch (IOException failure) {
+        delete(persistenceId);
+        throw failure;
       }
-      log.append(records);
     }
   }
 
-  /** Adds events to a log. */
+  /** Adds events to a log. After a failure, such as a full disk, the log is as it was or absent. */
   public void append(String persistenceId, ByteBuffer blocks) throws IOException {
     if (!logs.containsKey(persistenceId)) { // all of its earlier events were unreadable
       replace(persistenceId, 0, false, blocks);
     } else if (blocks.hasRemaining()) {
       unsynced.add(persistenceId);
-      logs.get(persistenceId).append(new RecordBlocks.Reader(blocks));
+      RestoredLog log = logs.get(persistenceId);
+      Optional<RestoredLog.End> before = log.end().filter(any -> !log.isCompressed());
+      try {
+        log.append(new RecordBlocks.Reader(blocks));
+      } catch (IOException failure) {
+        if (before.isEmpty() || !truncates(log, before.get())) {
+          delete(persistenceId);
+        }
+        throw failure;
+      }
+    }
+  }
+
+  private static boolean truncates(RestoredLog log, RestoredLog.End end) {
+    try {
+      log.truncate(end);
+      return true;
+    } catch (IOException failure) {
+      return false;
     }
   }
 

@@ -38,13 +38,19 @@ import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
+import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
@@ -392,8 +398,41 @@ abstract class ArchiveContract {
     assertThat(upload("outage/2")).isEqualTo(bytes);
   }
 
+  @Test
+  void allOverlappingConditionalWritesThenReadTheSameObject() throws Exception {
+    ExecutorService writers = Executors.newFixedThreadPool(4);
+    try {
+      for (int round = 0; round < 10; round++) {
+        String key = "once/" + round;
+        List<Callable<Byte>> all =
+            IntStream.range(0, 4)
+                .<Callable<Byte>>mapToObj(n -> () -> propose(key, (byte) n))
+                .toList();
+        Set<Byte> read = new HashSet<>();
+        for (Future<Byte> each : writers.invokeAll(all)) {
+          read.add(each.get());
+        }
+        assertThat(read).containsExactly(propose(key, (byte) 9));
+        store.delete(key);
+      }
+    } finally {
+      writers.shutdown();
+    }
+  }
+
+  private byte propose(String key, byte value) throws IOException {
+    Content content = () -> new ByteArrayInputStream(new byte[] {value});
+    store.putIfAbsent(key, content, ObjectStore.Digest.of(content));
+    return store.get(key, 1, 0, 1)[0];
+  }
+
   /** Counts the downloads of the object "one", and lists in small pages. */
   private final class Counting implements ObjectStore {
+    @Override
+    public void putIfAbsent(String key, Content content, Digest digest) {
+      throw new AssertionError("an archive has no conditional writes");
+    }
+
     @Override
     public void put(String key, Content content, Digest digest) throws IOException {
       store.put(key, content, digest);

@@ -82,6 +82,11 @@ class ArchiveProbeTest {
     }
 
     @Override
+    public void putIfAbsent(String key, Content content, Digest digest) {
+      throw new AssertionError("an archive has no conditional writes");
+    }
+
+    @Override
     public void put(String key, Content content, Digest digest) throws IOException {
       with(Permission.PUT).put(key, content, digest);
     }

@@ -53,6 +53,7 @@ class FollowerTest {
   private BackedUpStore store;
   private Backups backups;
   private int restores;
+  private volatile long capacity = Long.MAX_VALUE;
 
   /** One process's view of the objects. It is killed at a write, which may still take effect. */
   private final class Objects implements ObjectStore {
@@ -79,7 +80,17 @@ class FollowerTest {
     public void put(String key, Content content, Digest digest) throws IOException {
       try (InputStream in = content.open()) {
         byte[] bytes = in.readAllBytes();
+        checkRoom(bytes);
         write(() -> objects.put(key, bytes));
+      }
+    }
+
+    @Override
+    public void putIfAbsent(String key, Content content, Digest digest) throws IOException {
+      try (InputStream in = content.open()) {
+        byte[] bytes = in.readAllBytes();
+        checkRoom(bytes);
+        write(() -> objects.putIfAbsent(key, bytes));
       }
     }
 
@@ -104,6 +115,16 @@ class FollowerTest {
               .map(each -> new Listed(each.getKey(), each.getValue().length))
               .toList(),
           Optional.empty());
+    }
+  }
+
+  private long usedBytes() {
+    return objects.values().stream().mapToLong(object -> object.length).sum();
+  }
+
+  private void checkRoom(byte[] added) throws IOException {
+    if (usedBytes() + added.length > capacity) {
+      throw new IOException("No space left on device");
     }
   }
 
@@ -288,11 +309,59 @@ class FollowerTest {
         () -> {
           var unused = take(follower);
           follower.expire();
-          return objects.values().stream().allMatch(object -> object.length < 100_000);
+          return objects.headMap("state/").values().stream()
+              .allMatch(object -> object.length < 100_000);
         });
 
     assertThat(destination.points()).doesNotContain(first);
     assertThat(restored(destination.points().get(0))).isEqualTo(store.contents());
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"data/", "points/"})
+  void thePointAfterASearchNeedsNoObjectThatHasVanished(String prefix) throws Exception {
+    Partition partition = store.partition("t");
+    partition.publish(noise(new Random(1), 100));
+    Follower follower = follower(LONG);
+    assertThat(take(follower).repair()).isEmpty();
+    partition.publish(noise(new Random(2), 100));
+    var unused = take(follower);
+    objects.remove(objects.ceilingKey(prefix));
+
+    assertThat(follower.writer().lossSearch().run()).isNotEqualTo(LostObjects.NONE);
+    BackupWriter.Stored repaired = take(follower);
+
+    assertThat(repaired.repair().orElseThrow()).contains("missing from DEST");
+    assertThat(restored(repaired.key())).isEqualTo(store.contents());
+    assertThat(take(follower).repair()).isEmpty();
+  }
+
+  @Test
+  void aFullDestinationFreesWhatAShorterKeepAllowsAndCanBePromoted() throws Exception {
+    Partition deleted = store.partition("deleted");
+    deleted.publish(noise(new Random(1), 1_000_000));
+    Follower follower = follower(LONG);
+    var unused = take(follower);
+    deleted.delete();
+    store.partition("t").publish(noise(new Random(2), 100));
+    PointKey kept = take(follower).key();
+    Await.until("time passes", () -> take(follower).key().endedMillis() > kept.endedMillis() + 1);
+    follower.lease().release();
+    capacity = usedBytes();
+    Follower next = follower(Duration.ofMillis(1));
+    assertThatThrownBy(() -> take(next)).isInstanceOf(Bucket.WriteException.class);
+
+    destination.releaseReserve();
+    assertThat(
+            next.lease().claim(destination.site(), next.writer().newest().orElseThrow().number()))
+        .isTrue();
+    next.expiry().reclaim(next.writer().newest().orElseThrow());
+
+    assertThat(usedBytes()).isLessThan(100_000);
+    assertThat(restored(destination.points().get(0))).isEqualTo(store.contents());
+    PointKey last = take(next).key();
+    capacity = usedBytes();
+    assertThat(destination.promote(last)).isEqualTo(last);
   }
 
   @Test
@@ -309,14 +378,16 @@ class FollowerTest {
     assertThat(destination.select(Optional.of(Instant.ofEpochMilli(after.endedMillis() - 1))))
         .isEqualTo(before);
 
-    assertThat(destination.promote()).isEqualTo(after);
+    assertThat(destination.promote(after)).isEqualTo(after);
     Await.until(
         "later points exist",
         () -> take(follower).key().endedMillis() > after.endedMillis() + 3 * keep.toMillis());
     follower.expire();
 
     assertThat(destination.points()).startsWith(before, after);
-    assertThat(destination.promote()).as("every directory gets the same point").isEqualTo(after);
+    assertThat(destination.promote(destination.newest().orElseThrow()))
+        .as("every directory gets the same point")
+        .isEqualTo(after);
   }
 
   @Test
@@ -329,6 +400,7 @@ class FollowerTest {
       store.append(partition.cursor(), noise(random, 10));
       var unused = take(follower);
     }
+    destination.releaseReserve(); // nothing reads it
     for (String key : List.copyOf(objects.keySet())) {
       byte[] intact = objects.get(key);
       byte[] flipped = intact.clone();
@@ -507,7 +579,11 @@ class FollowerTest {
     Map<String, byte[]> before = new TreeMap<>(objects);
 
     assertAreLater(
-        () -> PointCheck.of(destination, Progress.NONE), follower::expire, destination::promote);
+        () -> PointCheck.of(destination, Progress.NONE),
+        follower::expire,
+        () ->
+            new Standby(destination, directory.resolve("promoted"), null, null)
+                .promote(Progress.NONE));
     if (key.equals(Destination.HEAD)) {
       assertAreLater(
           destination::points,

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.config.ArchiveSettings;
+import io.herald.config.Settings;
 import io.herald.persistence.backup.BackupException;
 import io.herald.persistence.backup.BackupStream;
 import io.herald.persistence.backup.PointCheck;
@@ -171,7 +171,7 @@ class FileCopyTest {
   }
 
   private static RestoredArchive open(Path objects) throws IOException {
-    return RestoredArchive.open(ArchiveSettings.forReading(objects.toString(), "", false));
+    return RestoredArchive.open(Settings.ofFlags("--archive=" + objects.toString()).archive());
   }
 
   @Test

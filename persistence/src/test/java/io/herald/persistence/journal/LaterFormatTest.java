@@ -35,7 +35,7 @@ class LaterFormatTest {
 
   /** Nothing reads what an earlier process has left in these, and operators may write the token. */
   private static final Set<String> UNVERSIONED =
-      Set.of("lock", "raft.old", "raft.gone", "admin-token");
+      Set.of("lock", "promoting", "raft.old", "raft.gone", "admin-token");
 
   private static final Change LINE = file -> write(file, "herald-format 2\nanything");
   private static final Change JSON = file -> write(file, "{\"a\":[],\"formatVersion\":2}");
