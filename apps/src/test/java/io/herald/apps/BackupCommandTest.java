@@ -167,9 +167,10 @@ class BackupCommandTest {
       String server = "--server=" + node.running().http();
       node.herald("backup", mount.toString());
       Files.move(mount, directory.resolve("disk"));
-      Files.createDirectory(mount);
 
-      assertThat(run("backup", mount.toString(), server)).contains("is now empty. Mount it");
+      assertThat(run("backup", mount.toString(), server)).contains("missing or empty. Mount it");
+      Files.createDirectory(mount);
+      assertThat(run("backup", mount.toString(), server)).contains("missing or empty. Mount it");
       assertThat(mount).isEmptyDirectory();
       Files.createFile(mount.resolve(".herald-archive"));
       assertThat(run("backup", mount.toString(), server)).isEmpty();

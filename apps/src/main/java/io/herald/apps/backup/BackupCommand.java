@@ -223,7 +223,8 @@ public final class BackupCommand implements Callable<Integer> {
     var site = new RemoteSite(node.client(), Optional.empty());
     PointCheck.Result result;
     if (location.equals(DestinationOptions.STANDARD_STREAM)) {
-      site.waitPatiently(); // what has been written cannot be taken back
+      site.prepare();
+      site.useLongTimeout(); // what has been written cannot be taken back
       result = download(site, out, Optional.empty());
       site.omission().ifPresent(err::println);
       if (out.checkError()) {
@@ -248,6 +249,8 @@ public final class BackupCommand implements Callable<Integer> {
           target + " is not a regular file; to write to it, use - and redirect the output");
     }
     Optional<String> site = siteOf(target);
+    from.prepare();
+    from.checkMounted(target);
     Path unfinished = Files.createTempFile(target.getParent(), target.getFileName() + ".", ".part");
     unfinished.toFile().deleteOnExit(); // also after Ctrl-C
     try (var copy = FileChannel.open(unfinished, StandardOpenOption.WRITE)) {
@@ -284,7 +287,6 @@ public final class BackupCommand implements Callable<Integer> {
 
   private PointCheck.Result download(RemoteSite from, OutputStream copy, Optional<String> site)
       throws IOException {
-    from.prepare();
     RequestTarget request = RequestTarget.of("/backup").withEach("topic", topics);
     try (InputStream backup = from.open(request)) {
       var stream = new BackupStream(new BufferedInputStream(copying(backup, copy)));

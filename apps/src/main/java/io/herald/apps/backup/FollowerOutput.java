@@ -110,7 +110,9 @@ final class FollowerOutput implements ContinuousBackup.Listener {
   @Override
   public void freezeFailed(IOException failure) {
     failures.incrementAndGet();
-    fenceLog.failed("cannot freeze the site: " + FileErrors.describe(failure));
+    fenceLog.failed(
+        "a standby has been promoted, but its site cannot be frozen: "
+            + FileErrors.describe(failure));
   }
 
   @Override

@@ -31,6 +31,7 @@ final class RemoteSite implements ContinuousBackup.Site {
   private final NodeClient fencing;
   private final Optional<Path> directory;
   private final Optional<String> directoryId;
+  private List<String> usedDirectories = List.of();
   private int otherNodes; // with their own messages
   private Duration silenceMax;
   private int timeouts; // in a row
@@ -40,8 +41,7 @@ final class RemoteSite implements ContinuousBackup.Site {
     this.client = client;
     this.directory = directory;
     this.fencing = client.copy();
-    this.directoryId =
-        directory.map(path -> HexFormat.of().toHexDigits(DedupKey.of(path.toString()).low()));
+    this.directoryId = directory.map(RemoteSite::idOf);
     this.silenceMax = client.nodeCount() > 1 ? NodeClient.TIMEOUT : NodeClient.STREAM_TIMEOUT;
   }
 
@@ -62,21 +62,34 @@ final class RemoteSite implements ContinuousBackup.Site {
           null);
     }
     otherNodes = isIndependent ? cluster.members().size() - 1 : 0;
+    usedDirectories =
+        cluster.lastBackup().flatMap(ClusterResponse.Backup::destinations).orElse(List.of());
     if (directory.isPresent()) {
-      initialize(
-          directory.get(), cluster.lastBackup().flatMap(ClusterResponse.Backup::destinations));
+      initialize(directory.get());
     }
   }
 
-  /** An empty mount point looks like a new destination, but the site remembers having used it. */
-  private void initialize(Path path, Optional<List<String>> used) throws IOException {
+  private static String idOf(Path directory) {
+    return HexFormat.of()
+        .toHexDigits(DedupKey.of(directory.toAbsolutePath().normalize().toString()).low());
+  }
+
+  /**
+   * A directory that is not mounted looks new, or like the name of a new file. Call {@link
+   * #prepare} first.
+   */
+  void checkMounted(Path path) throws IOException {
     Path marker = OfflineArchive.marker(path);
-    if (used.orElse(List.of()).contains(directoryId.orElseThrow()) && !FileStatus.exists(marker)) {
+    if (usedDirectories.contains(idOf(path)) && !FileStatus.exists(marker)) {
       throw new ContinuousBackup.Rejected(
-          "this site has been backed up to %s, which is now empty. Mount it, or create the file %s to begin anew"
+          "this site has been backed up to %s, which is now missing or empty. Mount it, or create the file %s to start from scratch"
               .formatted(path, marker),
           null);
     }
+  }
+
+  private void initialize(Path path) throws IOException {
+    checkMounted(path);
     try {
       OfflineArchive.initialize(path);
     } catch (IOException unusable) {
@@ -92,7 +105,7 @@ final class RemoteSite implements ContinuousBackup.Site {
   }
 
   /** Lets a node be silent for as long as a single node may. */
-  void waitPatiently() {
+  void useLongTimeout() {
     silenceMax = NodeClient.STREAM_TIMEOUT;
   }
 

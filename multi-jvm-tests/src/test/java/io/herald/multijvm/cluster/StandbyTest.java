@@ -102,8 +102,10 @@ class StandbyTest {
     for (ClusterNode node : to.nodes()) {
       assertThat(promote(destination, node.dataPath())).contains("restored the final point");
     }
+    assertThat(standbys.get(0).awaitSuccess()).contains("has been handed over");
     for (FollowerProcess standby : standbys) {
-      assertThat(standby.awaitSuccess()).contains("restored the final point");
+      assertThat(standby.awaitSuccess())
+          .containsAnyOf("restored the final point", "has been handed over");
     }
     backup.awaitSuccess();
     Await.until(

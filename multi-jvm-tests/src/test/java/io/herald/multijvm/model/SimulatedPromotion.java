@@ -26,7 +26,7 @@ import java.util.concurrent.CompletableFuture;
  * {@code promote} has these options:
  *
  * <pre>
- * count   how many promotions overlap, each in a directory of its own
+ * count   how many promotions overlap, each in its own directory
  * same    the first one uses the directory of the running standby
  * free    first, one is tried on a disk with so many bytes. If it fails, it must fence nothing
  * </pre>

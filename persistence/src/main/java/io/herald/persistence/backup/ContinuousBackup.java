@@ -104,7 +104,7 @@ public final class ContinuousBackup {
 
     void releaseFailed(IOException failure);
 
-    /** A standby has been promoted. */
+    /** A standby has been promoted, and the site has begun to freeze. */
     void freezing();
 
     void freezeFailed(IOException failure);

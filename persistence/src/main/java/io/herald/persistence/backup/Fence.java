@@ -21,6 +21,7 @@ final class Fence {
   private final Site site;
   private final Listener listener;
   private final Duration poll;
+  private boolean hasAnnounced;
   private volatile FreezeState state; // null until it has seen a promotion
 
   Fence(Destination destination, Site site, Duration interval, Listener listener) {
@@ -59,10 +60,11 @@ final class Fence {
   }
 
   private void freeze(String superseded, Destination.Promotion promotion) throws IOException {
-    if (state == null) {
-      state = FreezeState.PENDING;
+    state = state == null ? FreezeState.PENDING : state;
+    state = site.freeze(superseded, Math.max(1, promotion.id() >>> 1));
+    if (!hasAnnounced && state != FreezeState.OVERRULED) {
+      hasAnnounced = true;
       listener.freezing();
     }
-    state = site.freeze(superseded, Math.max(1, promotion.id() >>> 1));
   }
 }

@@ -345,7 +345,9 @@ public final class DataDirectory implements AutoCloseable {
 
   private void checkVersions() {
     try {
-      StartupFormatCheck.run(path, NAMES.stream().filter(name -> !name.equals(LOCK)));
+      // Reading a file would release the lock that this process has on it.
+      StartupFormatCheck.run(
+          path, NAMES.stream().filter(name -> !name.equals(LOCK) && !name.equals(PROMOTING)));
     } catch (LaterFormatException later) {
       throw DataDirectoryException.of(later);
     }
