@@ -32,6 +32,7 @@ public final class BackupWriter {
   private volatile PointKey newest; // null if there is none
   private PointKey chainStart;
   private OptionalLong previous = OptionalLong.empty(); // the point that the index is exactly at
+  private long firstNumber;
   private long objects;
   private long lastBytes;
   private long checkedLapses;
@@ -82,7 +83,7 @@ public final class BackupWriter {
     }
     try (InputStream in = open(source, base, rewinds)) {
       BackupStream stream = inTransit(() -> new BackupStream(in));
-      long number = newest == null ? 1 : newest.number() + 1;
+      long number = newest == null ? firstNumber : newest.number() + 1;
       if (!lease.claim(stream.site(), number - 1)) {
         throw outdated();
       }
@@ -157,18 +158,24 @@ public final class BackupWriter {
     }
   }
 
+  /** If an index of the newest point has vanished, the next point has all the data again. */
   private void load() throws IOException {
     lease.awaitVacancy();
     var reader = new PointReader(destination);
-    Optional<PointKey> found = destination.newest();
-    if (found.isPresent()) {
-      reader.moveTo(found.get());
+    Optional<Head> head = destination.head();
+    PointKey found = destination.points().stream().reduce((older, newer) -> newer).orElse(null);
+    boolean lacksIndex = (found == null ? 0 : found.number()) < head.map(Head::last).orElse(0L);
+    Set<DataKey> missing = Set.of();
+    if (found != null && destination.hasChain(found)) {
+      reader.moveTo(found);
+      missing = LostObjects.find(destination, found, reader.index().objects()).data();
+    } else if (found != null) {
+      lacksIndex = true;
     }
-    newest = found.orElse(null);
+    newest = found;
+    firstNumber = head.map(Head::first).orElse(1L);
     chainStart = reader.chainStart();
-    if (newest != null) {
-      lost.set(LostObjects.find(destination, newest, reader.index().objects()));
-    }
+    lost.set(new LostObjects(missing, lacksIndex));
     index = reader.index();
   }
 

@@ -284,6 +284,15 @@ public final class Destination implements AutoCloseable {
     return chain;
   }
 
+  /** Whether the indexes that precede that of a point exist. */
+  boolean hasChain(PointKey point) throws IOException {
+    try {
+      return !chain(point, 0).isEmpty();
+    } catch (BackupException missingIndex) {
+      return false;
+    }
+  }
+
   @Override
   public void close() {
     bucket.close();

@@ -28,12 +28,7 @@ record LostObjects(Set<DataKey> data, boolean lacksIndex) {
                         DataKey.parse(object.key())
                             .filter(key -> key.bytes() == object.bytes())
                             .ifPresent(missing::remove)));
-    try {
-      var unused = destination.chain(point, 0);
-      return new LostObjects(missing, false);
-    } catch (BackupException missingIndex) {
-      return new LostObjects(missing, true);
-    }
+    return new LostObjects(missing, !destination.hasChain(point));
   }
 
   boolean has(Index.Entry entry) {

@@ -336,6 +336,25 @@ class FollowerTest {
     assertThat(take(follower).repair()).isEmpty();
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"0", "1", "2", "012"})
+  void aRestartedFollowerContinuesWithoutSomeIndexes(String lostIndexes) throws Exception {
+    Partition partition = store.partition("t");
+    Follower follower = follower(LONG);
+    List<PointKey> points = new ArrayList<>();
+    for (int n = 0; n < 3; n++) {
+      partition.publish(noise(new Random(n), 100));
+      points.add(take(follower).key());
+    }
+    follower.lease().release();
+    lostIndexes.chars().forEach(digit -> objects.remove(points.get(digit - '0').key()));
+
+    BackupWriter.Stored repaired = take(follower(LONG));
+
+    assertThat(repaired.repair().orElseThrow()).startsWith("an index was missing");
+    assertThat(restored(destination.newest().orElseThrow())).isEqualTo(store.contents());
+  }
+
   @Test
   void aFullDestinationFreesWhatAShorterKeepAllowsAndCanBePromoted() throws Exception {
     Partition deleted = store.partition("deleted");
