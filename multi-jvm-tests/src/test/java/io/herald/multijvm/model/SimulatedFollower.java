@@ -76,7 +76,7 @@ final class SimulatedFollower {
     this.leases = new LeaseCheck(run, situations);
     this.standby = new SimulatedStandby(run, situations, objects);
     this.faults = new DestinationFaults(situations, objects);
-    this.promotion = new SimulatedPromotion(run, situations, objects, faults, standby);
+    this.promotion = new SimulatedPromotion(run, situations, objects, faults, standby, keep);
   }
 
   /** Runs the step {@code follow}, which returns at once. */

@@ -15,6 +15,7 @@ import io.herald.persistence.backup.Standby;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableMap;
@@ -39,6 +40,7 @@ final class SimulatedPromotion {
   private final NavigableMap<String, byte[]> objects;
   private final DestinationFaults faults;
   private final SimulatedStandby standby;
+  private final Duration keep;
   private final Simulation simulation = Host.running().simulation();
   private PointKey promoted; // null until a promotion has completed
 
@@ -47,7 +49,9 @@ final class SimulatedPromotion {
       Tally situations,
       NavigableMap<String, byte[]> objects,
       DestinationFaults faults,
-      SimulatedStandby standby) {
+      SimulatedStandby standby,
+      Duration keep) {
+    this.keep = keep;
     this.run = run;
     this.situations = situations;
     this.objects = objects;
@@ -130,7 +134,8 @@ final class SimulatedPromotion {
 
     @Override
     protected void change(String key, int bytes, Runnable effect) throws IOException {
-      operator.pause(simulation.oneOf(1, 500, 2000) * 1_000_000L);
+      // A point can expire during a write that takes as long as points are kept.
+      operator.pause(Math.min(simulation.oneOf(1, 500, 2000) * 1_000_000L, keep.toNanos() / 10));
       if (bytes != DELETION && !faults.hasRoom(bytes)) {
         throw new IOException("No space left on device");
       }

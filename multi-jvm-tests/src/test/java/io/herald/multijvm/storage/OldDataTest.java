@@ -77,6 +77,7 @@ class OldDataTest {
           "KeyBlocksChanged",
           "CursorRewound",
           "MessagesLost",
+          "MessagesWithOrigins",
           "PartitionRestored",
           "SegmentUnarchived",
           "Timeline",
