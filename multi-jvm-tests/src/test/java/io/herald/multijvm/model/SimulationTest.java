@@ -123,7 +123,8 @@ class SimulationTest {
             LATE_REQUESTS,
             CLUSTER_REGRESSIONS,
             "1:100+16",
-            "3:100");
+            "3:100",
+            "3:771000065");
 
     assertReached(output(simulator), SITUATIONS);
   }

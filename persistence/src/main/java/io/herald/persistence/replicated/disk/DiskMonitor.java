@@ -365,6 +365,7 @@ public final class DiskMonitor implements PeerDisks {
     if (machines().stream().allMatch(ReplicaStateMachine::isIntact)) {
       intactNanos = NodeClock.monotonicNanos();
       repairError = Optional.empty();
+      machines().forEach(machine -> machine.repair().onIntact());
       return;
     }
     if (NodeClock.monotonicNanos() - intactNanos > REPORT_NANOS) {
