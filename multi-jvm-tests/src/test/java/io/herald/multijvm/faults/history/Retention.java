@@ -75,7 +75,16 @@ final class Retention {
             || topic.channels.stream()
                 .flatMap(each -> each.receiptsOf(message).stream())
                 .anyMatch(each -> each.receivedAt < by);
-    return isReleased
-        && topic.channels.stream().allMatch(each -> each.hasFinished(message, by, at, limits));
+    return isReleased && topic.channels.stream().allMatch(each -> hasPassed(each, message, by, at));
+  }
+
+  /** A channel skips a message for another channel only once it has read that far. */
+  private boolean hasPassed(ChannelHistory channel, Message message, long by, long at) {
+    String audience = message.publish.audience;
+    return audience.isEmpty() || audience.equals(channel.name)
+        ? channel.hasFinished(message, by, at, limits)
+        : topic.messages.stream()
+            .filter(earlier -> earlier.publish.begin <= message.publish.end())
+            .allMatch(earlier -> channel.hasFinished(earlier, by, at, limits));
   }
 }
