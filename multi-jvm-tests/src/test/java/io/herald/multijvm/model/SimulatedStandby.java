@@ -148,7 +148,7 @@ final class SimulatedStandby implements Standby.Listener {
 
   @Override
   public void locked(DataDirectoryException failure) {
-    run.note("the promotion waits: " + failure.getMessage());
+    run.note("the promotion waits"); // the message has the real process ID
   }
 
   /** Ends the process once it has caught up with a destination that no longer changes. */
