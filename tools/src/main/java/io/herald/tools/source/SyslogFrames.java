@@ -1,4 +1,7 @@
 package io.herald.tools.source;
+import java.util.regex.Pattern;
+import java.util.regex.Matcher;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.util.function.Consumer;
 
@@ -6,29 +9,30 @@ import java.util.function.Consumer;
  * Splits a syslog stream into messages (RFC 6587 and 5425). These framings may be mixed:
  *
  * <pre>
- *   LENGTH SP MESSAGE     octet counting: begins with a digit
+ *   LENGTH SP MESSAGE     octet counting, if MESSAGE begins with a priority such as &lt;14&gt;
  *   MESSAGE LF            most others
  *   MESSAGE NUL           Python's SysLogHandler, and the C library
  * </pre>
  */
 final class SyslogFrames {
-  private static final int DIGITS_MAX = 9;
+  /** Text such as "503 Service Unavailable" begins with a number too. */
+  private static final Pattern COUNTED = Pattern.compile("([1-9]\\d{0,8}) (<\\d{1,3}>)");
 
   private enum Phase {
     START,
-    LENGTH,
+    HEAD,
     COUNTED,
     LINE
   }
 
   private final LineBuffer buffer;
   private final Consumer<byte[]> messages;
-  private final byte[] digits = new byte[DIGITS_MAX];
+  private final StringBuilder head = new StringBuilder(); // until the framing is known
+  private final Matcher counted = COUNTED.matcher(head);
   private Phase phase = Phase.START;
-  private int digitCount;
   private int left;
 
-  /** Messages that are too long are truncated or skipped by {@code buffer}. */
+  /** {@code buffer} handles messages that are too long. */
   SyslogFrames(LineBuffer buffer, Consumer<byte[]> messages) {
     this.buffer = buffer;
     this.messages = messages;
@@ -40,19 +44,31 @@ final class SyslogFrames {
       at =
           switch (phase) {
             case START -> start(bytes, at);
-            case LENGTH -> length(bytes, at);
+            case HEAD -> head(bytes, at);
             case COUNTED -> counted(bytes, at, length);
             case LINE -> line(bytes, at, length);
           };
     }
   }
 
-  /** Ends the input; a final line without a line feed also counts as a message. */
-  void end() {
-    if (phase == Phase.LENGTH) {
-      buffer.add(digits, 0, digitCount);
+  /**
+   * Ends the input. A final line without a line feed also counts as a message.
+   *
+   * @return a message that is shorter than its length; otherwise null
+   */
+  byte[] end() {
+    byte[] last = abort();
+    if (last == null || phase == Phase.COUNTED) {
+      return last;
     }
-    take();
+    messages.accept(last);
+    return null;
+  }
+
+  /** Ends the input of a broken connection; returns the incomplete message, or null. */
+  byte[] abort() {
+    addHead(0);
+    return buffer.take();
   }
 
   private int start(byte[] bytes, int at) {
@@ -60,26 +76,29 @@ final class SyslogFrames {
     if (first == '\n' || first == '\r' || first == 0) {
       return at + 1; // some senders also append it to octet-counted messages
     }
-    left = 0;
-    digitCount = 0;
-    phase = first >= '1' && first <= '9' ? Phase.LENGTH : Phase.LINE;
+    phase = first >= '1' && first <= '9' ? Phase.HEAD : Phase.LINE;
     return at;
   }
 
-  private int length(byte[] bytes, int at) {
-    byte next = bytes[at];
-    if (next == ' ') {
-      phase = Phase.COUNTED;
+  private int head(byte[] bytes, int at) {
+    head.append((char) bytes[at]);
+    if (counted.reset().lookingAt()) {
+      left = Integer.parseInt(counted.group(1)) - counted.group(2).length();
+      phase = left < 0 ? Phase.LINE : Phase.COUNTED;
+      addHead(left < 0 ? 0 : counted.start(2));
+      return left == 0 ? counted(bytes, at + 1, at + 1) : at + 1;
+    } else if (counted.hitEnd()) {
       return at + 1;
     }
-    if (next < '0' || next > '9' || digitCount == DIGITS_MAX) {
-      buffer.add(digits, 0, digitCount); // a line that begins with a number
-      phase = Phase.LINE;
-      return at;
-    }
-    digits[digitCount++] = next;
-    left = left * 10 + next - '0';
-    return at + 1;
+    head.setLength(head.length() - 1); // this byte may end the line
+    addHead(0);
+    phase = Phase.LINE;
+    return at;
+  }
+
+  private void addHead(int from) {
+    buffer.add(head.toString().getBytes(US_ASCII), from, head.length());
+    head.setLength(0);
   }
 
   private int counted(byte[] bytes, int at, int length) {

@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.util.ArrayList;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.DateTimeException;
@@ -36,7 +37,8 @@ import java.util.regex.Pattern;
  * @param msgid the message type
  * @param facility such as {@code daemon}; {@code user} if the line has none
  * @param severity such as {@code err}; {@code notice} if the line has none
- * @param data the structured data: key-value pairs by element ID
+ * @param data the structured data: parameters by element ID; a repeated parameter has a list of
+ *     values
  * @param message the text
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
@@ -49,7 +51,7 @@ public record SyslogMessage(
     String msgid,
     String facility,
     String severity,
-    Map<String, Map<String, String>> data,
+    Map<String, Map<String, Object>> data,
     String message) {
 
   /** Indexed by number (RFC 5424, 6.2.1). */
@@ -198,7 +200,7 @@ public record SyslogMessage(
     private String app;
     private String pid;
     private String msgid;
-    private Map<String, Map<String, String>> data;
+    private Map<String, Map<String, Object>> data;
     private boolean isAfterColon; // a colon followed the time, so no host follows
 
     Parser(String line, int from, int priority, Instant now, ZoneId zone) {
@@ -271,23 +273,30 @@ public record SyslogMessage(
       if (line.startsWith("-", at)) {
         at++;
       } else if (line.startsWith("[", at)) {
-        Map<String, Map<String, String>> elements = new LinkedHashMap<>();
+        Map<String, Map<String, List<String>>> elements = new LinkedHashMap<>();
         while (line.startsWith("[", at)) {
           if (!isElement(elements)) {
             at = start; // it remains part of the text
             return;
           }
         }
-        data = elements;
+        data = new LinkedHashMap<>();
+        elements.forEach((id, parameters) -> data.put(id, unwrapped(parameters)));
       }
       at += line.startsWith(" ", at) ? 1 : 0;
     }
 
+    private static Map<String, Object> unwrapped(Map<String, List<String>> parameters) {
+      Map<String, Object> values = new LinkedHashMap<>();
+      parameters.forEach((name, all) -> values.put(name, all.size() == 1 ? all.get(0) : all));
+      return values;
+    }
+
     /** {@code [ID NAME="VALUE" NAME="VALUE"]}. */
-    private boolean isElement(Map<String, Map<String, String>> elements) {
+    private boolean isElement(Map<String, Map<String, List<String>>> elements) {
       at++;
-      Map<String, String> values = new LinkedHashMap<>();
       String id = until(" ]");
+      Map<String, List<String>> values = elements.computeIfAbsent(id, any -> new LinkedHashMap<>());
       while (line.startsWith(" ", at)) {
         at++;
         String name = until("= ]\"");
@@ -299,11 +308,10 @@ public record SyslogMessage(
         if (value == null) {
           return false;
         }
-        values.put(name, value);
+        values.computeIfAbsent(name, any -> new ArrayList<>()).add(value);
       }
       boolean isClosed = line.startsWith("]", at);
       at++;
-      elements.put(id, values);
       return isClosed && !id.isEmpty();
     }
 

@@ -42,14 +42,32 @@ class SyslogFramesTest {
   }
 
   @Test
-  void aLineMayBeginWithANumber() {
-    assertThat(read("200: OK\n12345678901 x\n17", 3, 100))
-        .containsExactly("200: OK", "12345678901 x", "17");
+  void aNumberIsALengthOnlyBeforeAPriority() {
+    List<String> lines =
+        List.of(
+            "503 Service Unavailable",
+            "<14>a",
+            "25000000 rows",
+            "200: OK",
+            "12345678901 <1>x",
+            "404 <html>",
+            "7 <8",
+            "1 <2>",
+            "5 ",
+            "17");
+    for (int piece = 1; piece < 20; piece++) {
+      assertThat(read(String.join("\n", lines), piece, 100)).isEqualTo(lines);
+    }
   }
 
   @Test
-  void whatIsTooLongIsCutAndTheNextMessageIsFound() {
-    assertThat(read("10 0123456789<2>longer\n3 abc", 4, 5))
-        .containsExactly("01234", "<2>lo", "abc");
+  void aMessageThatIsShorterThanItsLengthIsNotDelivered() {
+    assertThat(read("3 <1>4 <2>a20 <3>half", 3, 100)).containsExactly("<1>", "<2>a");
+  }
+
+  @Test
+  void theMessageAfterOneThatIsTooLongIsFound() {
+    assertThat(read("10 <1>3456789<2>longer\n4 <3>c", 4, 5))
+        .containsExactly("<1>34", "<2>lo", "<3>c");
   }
 }

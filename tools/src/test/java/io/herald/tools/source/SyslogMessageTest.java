@@ -64,6 +64,12 @@ class SyslogMessageTest {
     assertThat(parts.message()).isEqualTo("text");
   }
 
+  @Test
+  void everyValueOfARepeatedParameterOrElementIsKept() {
+    assertThat(parse("<14>1 - - - - - [a ip=\"1\" n=\"x\" ip=\"2\"][a ip=\"2\"] text").data())
+        .isEqualTo(Map.of("a", Map.of("ip", List.of("1", "2", "2"), "n", "x")));
+  }
+
   @ParameterizedTest(name = "{0} read at {1}")
   @CsvSource({
     "Jun  8 12:00:00, 2026-12-20T12:00:00Z, 2026-06-08T12:00:00Z",
