@@ -260,7 +260,7 @@ final class FollowedFiles implements AutoCloseable {
             field ->
                 switch (field) {
                   case "file" -> name;
-                  case "name" -> name.replaceFirst("(?<=.)\\..*", "");
+                  case "name" -> RotatedName.base(name);
                   default -> null;
                 }));
     boolean isNew = !file.wasOpen();

@@ -237,7 +237,7 @@ final class FollowedLog {
    */
   private Map<String, ExistingFile> there(Scan scan, Siblings siblings) throws IOException {
     Map<String, ExistingFile> family = new LinkedHashMap<>();
-    RotatedName.oldestFirst(siblings.logs().getOrDefault(stem, List.of()))
+    RotatedName.oldestFirst(siblings.logs().getOrDefault(stem, List.of()), stem)
         .forEach(each -> family.put(each.key(), each));
     Map<String, ExistingFile> there = new LinkedHashMap<>();
     for (FollowedFile file : List.copyOf(files)) {

@@ -12,24 +12,46 @@ import java.util.regex.Pattern;
  *
  * <pre>
  *   app.log.2.gz   app.log-20261219   0.log.20261222-030000   app.2026-12-19.0.log
+ *   log20261219_001.txt   2026-12-19-app.log   postgresql-Mon.log   u_ex261219.log
  * </pre>
+ *
+ * A mere number before the extension, as in app-1.log, may also name a separate log; see {@link
+ * #scheme}.
  */
 final class RotatedName {
   private static final String COMPRESSED = ".gz";
   private static final Set<String> PACKED = Set.of("gz", "zst", "xz", "bz2", "lz4", "Z", "zip");
 
-  /** A number after a dot, or a suffix that starts with a year and month. */
-  private static final Pattern ENDING =
-      Pattern.compile("(?:\\.\\d++|[-_]\\d{4}[-.]?\\d\\d[\\dT:]*+)(?:[._-]\\d[\\dT:]*+)*+$");
+  private static final String DAY_FIRST = "\\d\\d[-._]\\d\\d[-._]20\\d\\d";
+  private static final String MONTH = "20\\d\\d[-._]?(?:0[1-9]|1[0-2])";
+  private static final String DAY = MONTH + "[-._]?[0-3]\\d";
+  private static final String EXTENSION = "\\.[A-Za-z]{1,9}$";
 
-  /**
-   * Before the extension, only a date indicates rotation: worker-1.log and worker-2.log are
-   * separate logs.
-   */
+  /** The time and counters after a date. */
+  private static final String REST = "(?:[T._:-]?\\d++)*+Z?";
+
+  /** A number after a dot, or a suffix that starts with a date. */
+  private static final Pattern ENDING =
+      Pattern.compile(
+          "(?:\\.\\d++|[-_](?:\\d{4}[-._]?\\d\\d[\\dT:]*+|%s))(?:[._-]\\d[\\dT:]*+)*+Z?$"
+              .formatted(DAY_FIRST));
+
+  /** The digits of a date also occur in container IDs, so each form requires its context. */
   private static final Pattern DATE_WITHIN =
       Pattern.compile(
-          "[._-](?:\\d{4}[-.]?\\d\\d[-.]?\\d\\d|\\d\\d-\\d\\d-\\d{4})(?:[T._:-]?\\d++)*+"
-              + "(?=\\.[A-Za-z]{1,9}$)");
+          String.join(
+              "|",
+              "[._-](?:\\d{4}[-.]?\\d\\d[-.]?\\d\\d|%s)%s(?=%s)"
+                  .formatted(DAY_FIRST, REST, EXTENSION),
+              "(?:[._-]|(?<=^\\D{0,99}))(?:%s|%s(?!\\d))%s(?=%s)"
+                  .formatted(DAY, MONTH, REST, EXTENSION),
+              "[._-]%s%s(?=[._-])".formatted(DAY, REST),
+              "^%s%s[._-]".formatted(DAY, REST),
+              "-(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)(?=%s)".formatted(EXTENSION),
+              "(?<=^u_ex)\\d{4,8}"));
+
+  private static final Pattern COUNTER =
+      Pattern.compile("(?<=\\D)[._-]?\\d++(?=%s|$)|\\.(?:old|bak)$".formatted(EXTENSION));
 
   private static final Pattern LETTER = Pattern.compile("[A-Za-z]");
   private static final Pattern YEAR_FIRST = Pattern.compile("(?<!\\d)(?:19|20)\\d\\d[-.]?[01]\\d");
@@ -46,6 +68,27 @@ final class RotatedName {
     String stem = ENDING.matcher(unpacked).replaceFirst("");
     stem = DATE_WITHIN.matcher(stem).replaceFirst("");
     return LETTER.matcher(stem).find() ? stem : unpacked; // keeps names such as 10.0.0.7
+  }
+
+  /** The log's name without date and extension: {@code app}, or {@code log} for 2026-12-19.log. */
+  static String base(String name) {
+    String stem = stem(name);
+    boolean wasDate = stem.startsWith(".") && !name.startsWith(".");
+    return stem.substring(wasDate ? 1 : 0).replaceFirst("(?<=.)\\..*", "");
+  }
+
+  /** The stem of the log from which the file may have been rotated: app.log for app-1.log.gz. */
+  static String unnumbered(String name) {
+    return COUNTER.matcher(stem(name)).replaceFirst("");
+  }
+
+  /**
+   * What such a name has in common with the other numbers: {@code app-0.log}. Log4j and winston
+   * rotate to these names, but worker-1.log may as well be a log beside worker.log. A scheme
+   * therefore means rotation only once a log's own text has been found under it.
+   */
+  static String scheme(String name) {
+    return NUMBER.matcher(stem(name)).replaceAll("0");
   }
 
   static boolean isRotated(String name) {
@@ -76,9 +119,9 @@ final class RotatedName {
   }
 
   private record Aged(boolean isCurrent, boolean isDated, String name, ExistingFile file) {
-    static Aged of(ExistingFile file) {
+    static Aged of(ExistingFile file, String stem) {
       return new Aged(
-          !isRotated(file.name()),
+          file.name().equals(stem),
           YEAR_FIRST.matcher(file.name()).find(),
           sortable(file.name()),
           file);
@@ -98,8 +141,8 @@ final class RotatedName {
    * The files of a log in the order they were written: by the dates in their names if all have one,
    * otherwise by modification time. Names break ties.
    */
-  static List<ExistingFile> oldestFirst(Collection<ExistingFile> files) {
-    List<Aged> aged = files.stream().map(Aged::of).toList();
+  static List<ExistingFile> oldestFirst(Collection<ExistingFile> files, String stem) {
+    List<Aged> aged = files.stream().map(file -> Aged.of(file, stem)).toList();
     boolean areDated = aged.stream().allMatch(each -> each.isDated() || each.isCurrent());
     Comparator<Aged> age =
         areDated
