@@ -134,7 +134,9 @@ final class ContainerLog implements LineJoiner {
     List<Line> pieces = new ArrayList<>();
     long[] found = {0};
     LineSplitter splitter =
-        new LineSplitter(new byte[] {'\n'}, new LineBuffer(Line.BYTES_MAX, true), 0);
+        new LineSplitter(
+                new byte[] {'\n'}, new LineBuffer(LOOKAHEAD_BYTES + Line.BYTES_MAX, false), 0)
+            .withReturn(new byte[] {'\r'});
     LineSplitter.Lines collect =
         (from, next, line) -> {
           Line part = found[0] == 0 ? Line.of(line) : null;
@@ -307,12 +309,13 @@ final class ContainerLog implements LineJoiner {
         String text = fields.path("log").asText();
         String stream = fields.path("stream").asText();
         boolean isEnd = text.endsWith("\n");
+        int ending = text.endsWith("\r\n") ? 2 : 1; // a terminal adds the carriage return
         return STREAMS.contains(stream)
             ? new Line(
                 stream,
                 fields.path("time").asText(),
                 isEnd,
-                text.substring(0, text.length() - (isEnd ? 1 : 0)).getBytes(UTF_8))
+                text.substring(0, text.length() - (isEnd ? ending : 0)).getBytes(UTF_8))
             : null;
       } catch (IOException notJson) {
         return null;

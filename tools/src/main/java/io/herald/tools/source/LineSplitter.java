@@ -11,7 +11,7 @@ final class LineSplitter {
      *
      * @param from the offset of its first byte
      * @param next the offset after its delimiter
-     * @param line without the delimiter; null if it was skipped because of its length
+     * @param line without the delimiter; null if it is too long to be a message
      */
     void add(long from, long next, byte[] line);
   }
@@ -21,6 +21,8 @@ final class LineSplitter {
   private long lineFrom;
   private long at;
   private boolean skips;
+  private byte[] carriageReturn; // null if it is an ordinary character
+  private boolean hasReturn; // held back, because it may be part of the line ending
 
   /**
    * {@code delimiter} must be as long as the smallest character and must not occur within any other
@@ -31,6 +33,12 @@ final class LineSplitter {
     this.buffer = buffer;
     this.at = offset;
     this.lineFrom = offset;
+  }
+
+  /** Treats this character, which is as long as the delimiter, as part of the line ending. */
+  LineSplitter withReturn(byte[] character) {
+    carriageReturn = character;
+    return this;
   }
 
   /** Skips up to the next delimiter: the rest of a line that began earlier. */
@@ -45,14 +53,26 @@ final class LineSplitter {
     for (int i = 0; i < length; i += unit) {
       if (bytes[i] == delimiter[0]
           && (unit == 1 || Arrays.equals(bytes, i, i + unit, delimiter, 0, unit))) {
-        buffer.add(bytes, from, i);
+        collect(bytes, from, i);
         at += i + unit - from;
         from = i + unit;
         end(lines);
       }
     }
-    buffer.add(bytes, from, length);
+    collect(bytes, from, length);
     at += length - from;
+  }
+
+  private void collect(byte[] bytes, int from, int to) {
+    int unit = delimiter.length;
+    if (to > from) {
+      if (hasReturn) {
+        buffer.add(carriageReturn, 0, unit);
+      }
+      hasReturn =
+          carriageReturn != null && Arrays.equals(bytes, to - unit, to, carriageReturn, 0, unit);
+      buffer.add(bytes, from, hasReturn ? to - unit : to);
+    }
   }
 
   /** Ends the input; an unfinished last line counts as a line. */
@@ -63,6 +83,7 @@ final class LineSplitter {
       lines.add(lineFrom, at, line);
     }
     skips = false;
+    hasReturn = false;
     lineFrom = at;
   }
 

@@ -1,9 +1,10 @@
 package io.herald.tools.source;
-import java.util.regex.Pattern;
-import java.util.regex.Matcher;
+
 import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.util.function.Consumer;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Splits a syslog stream into messages (RFC 6587 and 5425). These framings may be mixed:

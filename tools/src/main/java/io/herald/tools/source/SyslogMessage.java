@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import java.util.ArrayList;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.DateTimeException;
@@ -11,6 +10,7 @@ import java.time.LocalTime;
 import java.time.OffsetDateTime;
 import java.time.YearMonth;
 import java.time.ZoneId;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;

@@ -58,4 +58,14 @@ class LineSplitterTest {
     split(splitter, "rest\nwhole\n", 3);
     assertThat(lines).containsExactly("12-18 whole");
   }
+
+  @Test
+  void onlyTheCarriageReturnAtTheEndOfALineIsRemoved() {
+    for (int piece = 1; piece < 12; piece++) {
+      lines.clear();
+      LineSplitter splitter = new LineSplitter(LINE_FEED, new LineBuffer(3, false), 0);
+      split(splitter.withReturn(new byte[] {'\r'}), "one\r\n\r\na\rb\r\nc\n", piece);
+      assertThat(lines).containsExactly("0-5 one", "7-12 a\rb", "12-14 c");
+    }
+  }
 }
