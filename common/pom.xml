@@ -24,6 +24,10 @@
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
     </dependency>
+    <dependency>
+      <groupId>commons-io</groupId>
+      <artifactId>commons-io</artifactId>
+    </dependency>
     <!-- Only for WebClient, which the Java client does not use. -->
     <dependency>
       <groupId>org.apache.httpcomponents.client5</groupId>

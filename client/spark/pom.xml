@@ -127,7 +127,7 @@
               <goal>copy-dependencies</goal>
             </goals>
             <configuration>
-              <!-- Spark provides Jackson and SLF4J. -->
+              <!-- Spark provides Jackson, SLF4J and Commons IO. -->
               <includeGroupIds>io.herald</includeGroupIds>
               <includeScope>runtime</includeScope>
               <outputDirectory>${jars.directory}</outputDirectory>

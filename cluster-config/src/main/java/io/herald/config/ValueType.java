@@ -1,6 +1,7 @@
 package io.herald.config;
 
 import io.herald.common.http.HttpUrl;
+import io.herald.common.text.ByteSize;
 import io.herald.common.text.GoDuration;
 import java.nio.file.Path;
 import java.time.Duration;

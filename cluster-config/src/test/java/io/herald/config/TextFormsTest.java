@@ -10,7 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Parsing and formatting of durations, sizes and addresses. */
+/** Parsing and formatting of durations and addresses. */
 class TextFormsTest {
   @ParameterizedTest
   @CsvSource({
@@ -39,13 +39,6 @@ class TextFormsTest {
   @ValueSource(strings = {"", "5", "s", "1w", "1 s", "-1s", "1s2", "1h 30m", ".5h"})
   void rejectsInvalidDurations(String text) {
     assertThatIllegalArgumentException().isThrownBy(() -> GoDuration.parse(text));
-  }
-
-  @ParameterizedTest
-  @CsvSource({"0, 0", "1500, 1500", "64KiB, 65536", "1 mib, 1048576", "2GiB, 2147483648", "9b, 9"})
-  void parsesSizes(String text, long expected) {
-    assertThat(ByteSize.parse(text)).isEqualTo(expected);
-    assertThat(ByteSize.parse(ByteSize.format(expected))).isEqualTo(expected);
   }
 
   @ParameterizedTest

@@ -2,9 +2,9 @@ package io.herald.http;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import io.herald.common.http.HttpUrl;
+import io.herald.common.text.ByteSize;
 import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
-import io.herald.config.ByteSize;
 import io.herald.config.Durability;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;

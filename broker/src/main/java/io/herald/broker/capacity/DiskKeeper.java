@@ -14,7 +14,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.LogLimit;
-import io.herald.config.ByteSize;
+import io.herald.common.text.ByteSize;
 import io.herald.persistence.journal.DiskSpace.Level;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -4,7 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.config.ByteSize;
+import io.herald.common.text.ByteSize;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.DiskSpace.Level;
 import io.herald.persistence.replicated.status.PeerDisks;

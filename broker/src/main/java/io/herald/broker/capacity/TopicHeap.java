@@ -7,7 +7,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
-import io.herald.config.ByteSize;
+import io.herald.common.text.ByteSize;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;

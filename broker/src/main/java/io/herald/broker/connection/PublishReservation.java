@@ -2,7 +2,7 @@ package io.herald.broker.connection;
 
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.config.ByteSize;
+import io.herald.common.text.ByteSize;
 import io.herald.protocol.command.ClientCommand.Publish;
 import io.herald.protocol.command.ClientCommand.Publish.Unfinished;
 import io.herald.protocol.error.ProtocolException;

@@ -6,7 +6,7 @@ import io.herald.broker.limit.Demand.Part;
 import io.herald.cluster.membership.PublishUsage;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.config.ByteSize;
+import io.herald.common.text.ByteSize;
 import io.herald.config.LimitBy;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
