@@ -1,4 +1,4 @@
-.PHONY: lint check run bench house path pictures site notice reference ratis simulate
+.PHONY: lint check run bench house path pictures site notice reference ratis simulate fuzz
 
 # The format check and Error Prone, which only sees code as it is compiled, hence the clean build
 lint:
@@ -16,6 +16,29 @@ ratis:
 simulate:
 	./mvnw -q -Pall -pl multi-jvm-tests -am -Dtest='SimulationTest#new*,ReplicationSimulationTest#new*' -Dsurefire.failIfNoSpecifiedTests=false \
 	  -Dherald.test-output= -Dmodel.jobs='$(JOBS)' verify
+
+# Runs a parser's property test under the coverage-guided fuzzer Jazzer: make fuzz TARGET=JsonPath SECONDS=60
+# The corpus and any failing input stay in target/fuzz/TARGET. INPUT=FILE checks only that input.
+JAZZER = 0.30.0
+SECONDS = 600
+FUZZ_SOURCE = $(shell git ls-files -co --exclude-standard '*/$(TARGET)FuzzTest.java')
+FUZZ_MODULE = $(firstword $(subst /src/, ,$(FUZZ_SOURCE)))
+FUZZ_CLASS = $(subst /,.,$(basename $(lastword $(subst /java/, ,$(FUZZ_SOURCE)))))
+FUZZ_BUILD = $(CURDIR)/$(FUZZ_MODULE)/target
+fuzz:
+	@test -n '$(FUZZ_SOURCE)' || { echo 'Set TARGET to one of:'; \
+	  git ls-files '*FuzzTest.java' | sed 's|.*/|  |; s|FuzzTest.java||' | sort; exit 1; }
+	@for jar in jazzer jazzer-api; do \
+	  ./mvnw -q -N dependency:copy -Dartifact=com.code-intelligence:$$jar:$(JAZZER) -DoutputDirectory=target/jazzer || exit; \
+	done
+	./mvnw -q -Plaunch -pl $(FUZZ_MODULE) -am test-compile dependency:build-classpath -Dmdep.outputFile=target/fuzz.classpath
+	@mkdir -p target/fuzz/$(TARGET)/corpus
+	@cd target/fuzz/$(TARGET) && java -Xmx512m \
+	  -cp "../../jazzer/*:$(FUZZ_BUILD)/test-classes:$(FUZZ_BUILD)/classes:$$(cat '$(FUZZ_BUILD)/fuzz.classpath')" \
+	  com.code_intelligence.jazzer.Jazzer --target_class=io.herald.testkit.fuzz.JazzerEntry \
+	  --target_args='$(FUZZ_CLASS) corpus' --instrumentation_includes='io.herald.**' \
+	  --disabled_hooks=com.code_intelligence.jazzer.sanitizers.RegexInjection \
+	  -max_total_time=$(SECONDS) -max_len=4096 -timeout=20 $(or $(abspath $(INPUT)),corpus)
 
 run:
 	./herald start
