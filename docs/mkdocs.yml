@@ -61,6 +61,8 @@ nav:
       - docs/guide/errors.md
   - Connect other systems:
       - docs/guide/moving-logs.md
+      - docs/guide/pipe-inputs.md
+      - docs/guide/pipe-outputs.md
       - docs/guide/between-sites.md
       - docs/guide/log-shippers.md
       - docs/guide/opentelemetry.md
