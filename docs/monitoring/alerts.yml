@@ -423,15 +423,6 @@ groups:
           summary: "The pipe {{ $labels.instance }} is down, lags, or cannot store some messages"
           description: "Check its log, its output and its rejected messages."
 
-      - alert: HeraldPipeMessagesLost
-        expr: |-
-          increase(herald_pipe_lost_total[15m]) > 0
-          or (herald_pipe_lost_total > 0 unless herald_pipe_lost_total offset 15m)
-        labels: { severity: critical }
-        annotations:
-          summary: "The receiver of the pipe {{ $labels.instance }} rejected messages without identifying them"
-          description: "The pipe's log has the reason. Fix it, then replay the channel while the topic retains the messages."
-
   - name: herald-backups
     interval: 30s
     rules:

@@ -337,12 +337,6 @@ cases:
       p herald_pipe_rejected_total: {0: 1}
 
   - failures:
-      - "Dropped messages: An OTLP receiver rejects a few unidentified records of a pipe's request"
-    series:
-      p up: 1
-      p herald_pipe_lost_total: {before: 0, 0: 1}
-
-  - failures:
       - "Unconsumed messages: A channel has no consumer, even if its topic is idle"
       - "Unconsumed messages: Consumers are slow, hang, stay at RDY 0 or match no message"
       - "Unconsumed messages: A rate limit or the overflow delays messages"

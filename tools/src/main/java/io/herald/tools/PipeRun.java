@@ -120,14 +120,12 @@ final class PipeRun implements AutoCloseable {
   private int outcome(Pipe pipe) {
     try {
       pipe.ended().toCompletableFuture().join();
-      long lost = pipe.stats().lost();
-      if (lost > 0) {
-        err.printf("herald: the receiver rejected %,d messages without identifying them%n", lost);
-      }
-      return lost > 0 ? FAILED : 0;
+      return 0;
     } catch (CompletionException e) {
       err.println("herald: " + e.getCause().getMessage());
-      return e.getCause() instanceof Output.GoneException ? 0 : FAILED;
+      return e.getCause() instanceof Output.GoneException gone && gone.getCause() == null
+          ? 0
+          : FAILED;
     }
   }
 
@@ -223,7 +221,7 @@ final class PipeRun implements AutoCloseable {
       if (now.rejected() > 0) {
         line += ", %,d rejected".formatted(now.rejected());
       }
-      return now.lost() == 0 ? line : line + ", %,d lost".formatted(now.lost());
+      return line;
     }
   }
 
@@ -276,11 +274,6 @@ final class PipeRun implements AutoCloseable {
           "rejected",
           "Messages rejected permanently, which are not retried.",
           Pipe.Stats::rejected);
-      count(
-          "lost",
-          "Messages that an OTLP receiver rejected without identifying them;"
-              + " they also count as stored.",
-          Pipe.Stats::lost);
       show(
           "newest_timestamp_seconds",
           "Publish time of the newest stored message; 0 = none yet.",

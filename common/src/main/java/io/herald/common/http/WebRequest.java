@@ -106,6 +106,16 @@ public final class WebRequest {
     return copy;
   }
 
+  /** A GET for the result of this request. A different host gets none of its headers. */
+  public WebRequest resultAt(URI to) {
+    WebRequest get = new WebRequest(to.toString(), timeout);
+    if (get.url.host().equalsIgnoreCase(url.host())) {
+      get.headers.putAll(headers);
+      get.headers.remove("Content-Type");
+    }
+    return get;
+  }
+
   /** Throws an {@link IOException} if a body is too large. */
   public static void require(long bodyBytes, long bytesMax) throws IOException {
     if (bodyBytes > bytesMax) {

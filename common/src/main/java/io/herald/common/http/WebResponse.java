@@ -1,7 +1,10 @@
 package io.herald.common.http;
 
 import java.net.URI;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
+import org.apache.hc.client5.http.utils.DateUtils;
 import org.apache.hc.core5.http.Header;
 import org.apache.hc.core5.http.HttpResponse;
 
@@ -23,5 +26,19 @@ public final class WebResponse {
 
   public Optional<String> header(String name) {
     return Optional.ofNullable(head.getFirstHeader(name)).map(Header::getValue);
+  }
+
+  /**
+   * How long the {@code Retry-After} header asks to wait; zero if it is missing, malformed or past.
+   * A date is compared with the response's {@code Date}, because the two clocks may differ.
+   */
+  public Duration retryAfter(Instant now) {
+    String value = header("Retry-After").orElse("").strip();
+    if (value.matches("\\d{1,18}")) {
+      return Duration.ofSeconds(Long.parseLong(value));
+    }
+    Instant until = DateUtils.parseStandardDate(value);
+    Instant from = header("Date").map(DateUtils::parseStandardDate).orElse(now);
+    return until == null || until.isBefore(from) ? Duration.ZERO : Duration.between(from, until);
   }
 }

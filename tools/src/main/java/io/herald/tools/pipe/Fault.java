@@ -8,7 +8,8 @@ import java.time.DateTimeException;
 
 /**
  * What keeps an output from storing a message, which determines what the pipe does with it. Only an
- * error that is known to be about the message rejects it.
+ * error that is known to be about the message rejects it. The constants are ordered from the most
+ * to the least likely to be about the message.
  */
 public enum Fault {
   /** The message itself. It is rejected: dead-lettered, or saved with {@code --rejects}. */
@@ -28,8 +29,15 @@ public enum Fault {
   EITHER,
 
   /**
+   * Unknown: the destination closed the connection or did not respond. That is usually an outage,
+   * but some receivers enforce their size limit in this way. The pipe keeps the message, which uses
+   * none of its attempts. It is rejected if it keeps failing while others are accepted.
+   */
+  UNANSWERED,
+
+  /**
    * The destination, or the access to it. The pipe keeps the message and retries, which uses none
-   * of its attempts.
+   * of its attempts. If the message has an {@link Output#target}, only that target waits.
    */
   DESTINATION,
 
@@ -45,6 +53,9 @@ public enum Fault {
     }
     if (failure instanceof Output.BadRequestException) {
       return SUSPECT;
+    }
+    if (failure instanceof Output.UnansweredException) {
+      return UNANSWERED;
     }
     Throwable cause = failure;
     for (int i = 0; i < CAUSES_MAX && cause != null; i++, cause = cause.getCause()) {

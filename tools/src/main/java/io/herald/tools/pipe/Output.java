@@ -28,8 +28,14 @@ public interface Output {
   final class GoneException extends IOException {
     private static final long serialVersionUID = 1L;
 
+    /** The reader wants no more items, which is not an error. */
     public GoneException(String message) {
       super(message);
+    }
+
+    /** An error, after which the output cannot continue. */
+    public GoneException(String message, IOException cause) {
+      super(message, cause);
     }
   }
 
@@ -69,17 +75,28 @@ public interface Output {
     }
   }
 
-  /** The destination cannot accept a write now, and may have said for how long. */
+  /**
+   * The destination has closed the connection during a write, or has not responded in time. The
+   * pipe writes smaller batches; a single item is {@link Fault#UNANSWERED}.
+   */
+  final class UnansweredException extends IOException {
+    private static final long serialVersionUID = 1L;
+
+    public UnansweredException(String message) {
+      super(message);
+    }
+  }
+
+  /** The destination cannot accept a write now, and has said for how long. */
   final class RetryLaterException extends IOException {
     private static final long serialVersionUID = 1L;
-    private static final Duration DELAY_MAX = Duration.ofMinutes(5);
 
     private final Duration delay;
 
-    /** The pipe waits for the delay, up to five minutes, if it exceeds the usual backoff. */
+    /** The pipe waits for the delay, if it exceeds the usual backoff. */
     public RetryLaterException(String message, Duration delay) {
       super(message);
-      this.delay = delay.compareTo(DELAY_MAX) > 0 ? DELAY_MAX : delay;
+      this.delay = delay;
     }
 
     Duration delay() {
@@ -123,16 +140,10 @@ public interface Output {
   CompletionStage<List<Failure>> write(List<Item> items);
 
   /**
-   * How many items the destination has rejected so far without identifying them. {@link #write} has
-   * reported them as stored.
-   */
-  default long lostCount() {
-    return 0;
-  }
-
-  /**
-   * The part of the destination that stores an item, such as an index. That one part accepts items
-   * says nothing about a {@link Fault#SUSPECT} in another.
+   * The part of the destination that stores an item, such as an index, a topic or a file; empty if
+   * the destination has no parts. If {@link #write} returns an item with {@link Fault#DESTINATION},
+   * that item and the later ones of its target wait in order, while other targets continue. That
+   * one target accepts items says nothing about a {@link Fault#SUSPECT} in another.
    */
   default String target(Item item) {
     return "";

@@ -7,9 +7,9 @@ import java.util.Map;
 import java.util.function.Function;
 
 /**
- * Decides whether a {@link Fault#SUSPECT} error is about its item. It is if three things happen in
- * sequence: the item fails, its target accepts another item, and the item fails again. Overlapping
- * writes prove nothing, because an outage may have begun between them. Thread-safe.
+ * Collects evidence that an ambiguous error is about its item. An item gets a strike when three
+ * things happen in sequence: it fails, its target accepts another item, and it fails again.
+ * Overlapping writes prove nothing, because an outage may have begun between them. Thread-safe.
  */
 final class Suspects {
   private final Function<Item, String> targetOf;
@@ -24,8 +24,9 @@ final class Suspects {
 
   private static final class Suspect {
     private final Target target;
-    private final long writesBeforeFailure;
-    private boolean isLastAttempt;
+    private long writesBeforeFailure;
+    private boolean wasOvertakenAtWrite;
+    private int strikes;
 
     Suspect(Target target, long writesBeforeFailure) {
       this.target = target;
@@ -47,16 +48,27 @@ final class Suspects {
       for (Item item : items) {
         Suspect suspect = suspects.get(item);
         if (suspect != null) {
-          suspect.isLastAttempt = suspect.isOvertaken();
+          suspect.wasOvertakenAtWrite = suspect.isOvertaken();
         }
       }
     }
     return ++writes;
   }
 
-  /** Records a failure; returns whether it is known to be about the item. */
-  synchronized boolean failed(Item item) {
-    return suspects.computeIfAbsent(item, this::newSuspect).isLastAttempt;
+  /** Records a failure; returns the item's strikes. */
+  synchronized int failed(Item item) {
+    Suspect suspect = suspects.computeIfAbsent(item, this::newSuspect);
+    if (suspect.wasOvertakenAtWrite) {
+      suspect.wasOvertakenAtWrite = false;
+      suspect.writesBeforeFailure = writes;
+      suspect.strikes++;
+    }
+    return suspect.strikes;
+  }
+
+  synchronized int strikes(Item item) {
+    Suspect suspect = suspects.get(item);
+    return suspect == null ? 0 : suspect.strikes;
   }
 
   private Suspect newSuspect(Item item) {
@@ -75,7 +87,10 @@ final class Suspects {
     }
   }
 
-  /** Whether the item's target has accepted a write that started after the item first failed. */
+  /**
+   * Whether the item's target has accepted a write that started after the item's last strike, or
+   * its first failure.
+   */
   synchronized boolean isOvertaken(Item item) {
     Suspect suspect = suspects.get(item);
     return suspect != null && suspect.isOvertaken();

@@ -8,10 +8,8 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
-import io.herald.client.Reloaded;
 import io.herald.client.Secret;
 import io.herald.common.http.HttpUrl;
-import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
 import io.herald.common.tls.CertificateExpiry;
@@ -62,8 +60,8 @@ public final class ElasticsearchOutput implements Output {
   private static final int EXCERPT = 300;
 
   /**
-   * Matches the errors about a document. Status 400 also means a closed index, too many shards or a
-   * missing ingest pipeline.
+   * Matches the errors about a document. Status 400 also means too many shards or a missing ingest
+   * pipeline.
    */
   private static final Pattern ABOUT_DOCUMENT =
       Pattern.compile("(?i)pars|mapp|field|document|malformed");
@@ -156,7 +154,7 @@ public final class ElasticsearchOutput implements Output {
       description = "Timeout for the response (default: ${DEFAULT-VALUE}).")
   private Duration timeout;
 
-  private Reloaded<WebClient> client;
+  private HttpSender sender;
   private HttpTargets targets;
   private Secret credentials = Secret.NONE;
 
@@ -166,11 +164,13 @@ public final class ElasticsearchOutput implements Output {
 
   @Override
   public void check() throws IOException {
+    require(parallel > 0, "--parallel must be positive");
+    require(timeout.compareTo(Duration.ZERO) > 0, "--timeout must be positive");
     require(user == null || apiKey == null, "use --user or --api-key, not both");
     require(
         INDEX_NAME.matcher(indexName("topic", Instant.EPOCH)).matches(),
         "--index " + index + " is not a valid index name");
-    urls.forEach(url -> HttpTargets.check(url, authority));
+    urls.forEach(url -> HttpSender.check(url, authority));
     if (apiKey != null) {
       credentials =
           Secret.parse(apiKey)
@@ -188,14 +188,14 @@ public final class ElasticsearchOutput implements Output {
 
   @Override
   public List<CertificateExpiry> certificates() throws IOException {
-    return HttpTargets.expiries(authority);
+    return HttpSender.expiries(authority);
   }
 
   @Override
   public void open() throws IOException {
     check();
     targets = new HttpTargets(urls.stream().map(url -> url.replaceAll("/+$", "")).toList(), false);
-    client = HttpTargets.client(timeout, authority);
+    sender = new HttpSender(targets, timeout, authority);
   }
 
   @Override
@@ -303,9 +303,8 @@ public final class ElasticsearchOutput implements Output {
     if (!credentials.isEmpty()) {
       request.header("Authorization", authorization());
     }
-    return client
-        .current()
-        .send(request)
+    return sender
+        .send(target, request)
         .handle(
             (answer, failure) -> {
               long now = System.nanoTime();
@@ -319,8 +318,7 @@ public final class ElasticsearchOutput implements Output {
               }
               return failure == null
                   ? CompletableFuture.completedStage(answer)
-                  : CompletableFuture.<WebResponse>failedStage(
-                      HttpTargets.away(target.address(), failure));
+                  : CompletableFuture.<WebResponse>failedStage(failure);
             })
         .thenCompose(next -> next);
   }
@@ -331,13 +329,7 @@ public final class ElasticsearchOutput implements Output {
       return failures(actions, answer.body);
     }
     String reason = status + " " + excerpt(answer.body);
-    return CompletableFuture.failedStage(
-        switch (HttpFaults.of(answer)) {
-          case MESSAGE -> new RejectedException(reason);
-          case SUSPECT -> new BadRequestException(reason);
-          case EITHER -> new ServerErrorException(reason);
-          default -> new IOException(reason);
-        });
+    return CompletableFuture.failedStage(HttpFaults.exception(answer, reason));
   }
 
   private static String excerpt(byte[] answer) {
@@ -365,7 +357,8 @@ public final class ElasticsearchOutput implements Output {
       for (int i = 0; i < actions.size(); i++) {
         JsonNode result = all.path("items").path(i).path(operation.word());
         int status = result.path("status").asInt();
-        if (status / 100 != 2 && status != CONFLICT) { // a conflict: the document already exists
+        boolean exists = status == CONFLICT && operation == Operation.CREATE;
+        if (status / 100 != 2 && !exists) {
           failures.add(failure(actions.get(i).item(), status, result.path("error")));
         } else {
           working.add(target(actions.get(i).item()));
@@ -390,9 +383,12 @@ public final class ElasticsearchOutput implements Output {
                 "invalid_index_name")) { // it comes from the options and the topic
               yield Fault.EITHER;
             }
+            if (reason.startsWith("index_closed")) {
+              yield Fault.DESTINATION;
+            }
             yield ABOUT_DOCUMENT.matcher(withoutNames).find() ? Fault.MESSAGE : Fault.SUSPECT;
           }
-          case SERVER_ERROR -> Fault.EITHER;
+          case CONFLICT, SERVER_ERROR -> Fault.EITHER;
           default -> Fault.DESTINATION;
         };
     return new Failure(item, status + " " + reason, fault);

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.herald.common.http.WebResponse;
 import io.herald.tools.pipe.Fault;
+import io.herald.tools.pipe.Output;
+import java.io.IOException;
 import java.util.regex.Pattern;
 
 /** Tells what an HTTP error is about, for all outputs that use HTTP. */
@@ -24,8 +26,27 @@ final class HttpFaults {
       case 414 -> isMessageInUrl ? Fault.MESSAGE : Fault.DESTINATION;
       case 404 -> isMessageInUrl ? Fault.EITHER : Fault.DESTINATION;
       case 409, 431, 500 -> Fault.EITHER;
+      case 408, 502, 504 -> Fault.UNANSWERED; // a proxy reports a timeout or a closed connection
       default -> Fault.DESTINATION;
     };
+  }
+
+  /** The exception that fails a whole write after this response. */
+  static Exception exception(WebResponse response, String reason) {
+    return switch (of(response)) {
+      case MESSAGE -> new Output.RejectedException(reason);
+      case SUSPECT -> new Output.BadRequestException(reason);
+      case EITHER -> new Output.ServerErrorException(reason);
+      case UNANSWERED -> new Output.UnansweredException(reason);
+      case DESTINATION, NONE -> new IOException(reason + remedy(response));
+    };
+  }
+
+  /** Advice to append to the description of a response; may be empty. */
+  static String remedy(WebResponse response) {
+    return response.status / 100 == 3
+        ? "; check the credentials, or use the URL that the server redirects to"
+        : "";
   }
 
   private static boolean isDenial(WebResponse response) {

@@ -5,30 +5,31 @@ import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.client.Reloaded;
 import io.herald.common.http.HttpUrl;
-import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Output;
+import io.herald.tools.sink.HttpTargets.Target;
 import java.io.IOException;
-import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Function;
 import java.util.regex.Pattern;
@@ -45,16 +46,11 @@ public final class HttpOutput implements Output {
   private static final String BODY = "%s";
   private static final int OK = 200;
 
-  private static final Set<Integer> REDIRECTS = Set.of(301, 302, 303, 307, 308);
-  private static final int REDIRECTS_MAX = 4;
-
   /** Servers reject longer URLs, and some close the connection instead of returning 414. */
   private static final int GET_BYTES_MAX = 1 << 20;
 
   /** The prefix that maps a message header to an HTTP header, as in POST /pub. */
   private static final String HEADER_PREFIX = "X-Nsqext-";
-
-  /** The request header with the partition key, which is percent-encoded UTF-8. */
 
   /** Other names are not valid in HTTP. */
   private static final Pattern HEADER_NAME = Pattern.compile("[!#$%&'*+.^_`|~0-9A-Za-z-]+");
@@ -158,13 +154,16 @@ public final class HttpOutput implements Output {
       description = "CA certificates to trust, in PEM (default: the JVM trust store).")
   private Path authority;
 
+  /** The targets that have received an item that another multicast target has yet to accept. */
+  private final Map<Item, Set<Target>> reached = Collections.synchronizedMap(new WeakHashMap<>());
+
   private final String userAgent;
   private List<FixedHeader> fixedHeaders;
   private List<String> addresses;
   private HttpTargets targets;
   private Map<String, RequestTimes> times;
   private RequestTimes allTimes;
-  private Reloaded<WebClient> client;
+  private HttpSender sender;
 
   public HttpOutput(String userAgent) {
     this.userAgent = userAgent;
@@ -186,13 +185,13 @@ public final class HttpOutput implements Output {
     require(!contentType.isEmpty(), "--content-type requires a value when used");
     fixedHeaders = headers.stream().map(FixedHeader::parse).toList();
     require(HEADER_TEXT.matcher(contentType).matches(), "--content-type must be one line of ASCII");
-    posts.forEach(url -> HttpTargets.check(url, authority));
-    gets.forEach(url -> HttpTargets.check(url.replace(BODY, "").replace("%%", "%"), authority));
+    posts.forEach(url -> HttpSender.check(url, authority));
+    gets.forEach(url -> HttpSender.check(url.replace(BODY, "").replace("%%", "%"), authority));
   }
 
   @Override
   public List<CertificateExpiry> certificates() throws IOException {
-    return HttpTargets.expiries(authority);
+    return HttpSender.expiries(authority);
   }
 
   @Override
@@ -209,7 +208,7 @@ public final class HttpOutput implements Output {
                 Collectors.toMap(
                     Function.identity(), url -> new RequestTimes(HttpUrl.shown(url), each)));
     allTimes = new RequestTimes("aggregate", statusEvery);
-    client = HttpTargets.client(connectTimeout, authority);
+    sender = new HttpSender(targets, connectTimeout, authority);
   }
 
   @Override
@@ -244,33 +243,80 @@ public final class HttpOutput implements Output {
 
   private CompletionStage<Optional<Failure>> send(Item item, long start) {
     if (mode == Mode.MULTICAST) {
-      CompletionStage<Optional<Failure>> last = CompletableFuture.completedStage(Optional.empty());
-      for (String address : addresses) {
-        last =
-            last.thenCompose(
-                failure ->
-                    failure.isEmpty()
-                        ? request(address, item)
-                        : CompletableFuture.completedStage(failure));
-      }
-      return last;
+      return multicast(item);
     }
-    HttpTargets.Target target = targets.next(start);
-    return request(target.address(), item)
-        .whenComplete(
-            (failure, thrown) -> judge(target, start, thrown == null && failure.isEmpty()));
+    Target target = targets.next(start);
+    return exchange(target, item)
+        .whenComplete((failure, thrown) -> judge(target, start, thrown == null && isWell(failure)));
   }
 
-  private void judge(HttpTargets.Target target, long start, boolean isStored) {
+  /** A bad message says nothing about the server's health. */
+  private static boolean isWell(Optional<Failure> failure) {
+    return failure.isEmpty() || failure.get().fault() == Fault.MESSAGE;
+  }
+
+  private void judge(Target target, long start, boolean isWell) {
     long now = System.nanoTime();
-    if (isStored) {
+    if (isWell) {
       targets.succeeded(target, now - start);
     } else if (mode != Mode.ROUND_ROBIN) {
       targets.failed(target, now);
     }
   }
 
-  private CompletionStage<Optional<Failure>> request(String address, Item item) {
+  /** A target that fails neither keeps the item from the others nor makes them get it again. */
+  private CompletionStage<Optional<Failure>> multicast(Item item) {
+    Set<Target> done = reached.computeIfAbsent(item, any -> ConcurrentHashMap.newKeySet());
+    List<CompletableFuture<Optional<Failure>>> answers = new ArrayList<>();
+    for (Target target : targets.all()) {
+      if (!done.contains(target)) {
+        answers.add(
+            exchange(target, item)
+                .thenApply(
+                    failure -> {
+                      if (failure.isEmpty()) {
+                        done.add(target);
+                      }
+                      return failure;
+                    })
+                .toCompletableFuture());
+      }
+    }
+    return CompletableFuture.allOf(answers.toArray(CompletableFuture<?>[]::new))
+        .thenApply(
+            all -> {
+              // An item is rejected only when no other target still waits for it.
+              Optional<Failure> failure =
+                  answers.stream()
+                      .flatMap(answer -> answer.join().stream())
+                      .max(Comparator.comparing(Failure::fault));
+              if (failure.isEmpty()) {
+                reached.remove(item);
+              }
+              return failure;
+            });
+  }
+
+  private CompletionStage<Optional<Failure>> exchange(Target target, Item item) {
+    WebRequest request = request(target.address(), item);
+    long start = System.nanoTime();
+    return sender
+        .send(target, request)
+        .thenCompose(
+            response -> {
+              times.get(target.address()).add(start);
+              if (gets.isEmpty() ? response.status / 100 == 2 : response.status == OK) {
+                return CompletableFuture.completedStage(Optional.empty());
+              }
+              return sender
+                  .isConfirmedBy(request, response)
+                  .thenApply(
+                      isStored ->
+                          isStored ? Optional.empty() : Optional.of(failure(item, response)));
+            });
+  }
+
+  private WebRequest request(String address, Item item) {
     String url =
         gets.isEmpty() ? address : address.replace(BODY, escaped(item.body())).replace("%%", "%");
     WebRequest request = new WebRequest(url, requestTimeout).keeping(HttpFaults.EXCERPT_BYTES);
@@ -289,62 +335,12 @@ public final class HttpOutput implements Output {
       request.header(KEY_HEADER, escaped(item.key().getBytes(UTF_8)).replace("+", "%20"));
     }
     fixedHeaders.forEach(each -> each.addTo(request));
-    long start = System.nanoTime();
-    return client
-        .current()
-        .send(request)
-        .thenCompose(
-            first ->
-                follow(request, first, REDIRECTS_MAX)
-                    .thenApply(last -> hasReceivedMessage(first, last) ? last : first))
-        .thenApply(
-            answer -> {
-              times.get(address).add(start);
-              return failure(item, answer);
-            })
-        .exceptionallyCompose(
-            failure -> CompletableFuture.failedStage(HttpTargets.away(address, failure)));
+    return request;
   }
 
-  /** Follows redirects, unless they drop the body of a POST or lead from HTTPS to HTTP. */
-  private CompletionStage<WebResponse> follow(WebRequest request, WebResponse response, int left) {
-    Optional<String> location = response.header("Location");
-    if (left > 0
-        && location.isPresent()
-        && REDIRECTS.contains(response.status)
-        && (posts.isEmpty() || response.status >= 307)) {
-      URI to = response.uri.resolve(location.get());
-      if ("https".equals(to.getScheme()) || response.uri.getScheme().equals(to.getScheme())) {
-        return client
-            .current()
-            .send(request.redirected(to))
-            .thenCompose(next -> follow(request, next, left - 1));
-      }
-    }
-    return CompletableFuture.completedStage(response);
-  }
-
-  private Optional<Failure> failure(Item item, WebResponse response) {
-    int status = response.status;
-    if (gets.isEmpty() ? status / 100 == 2 : status == OK) {
-      return Optional.empty();
-    }
-    Fault fault = HttpFaults.of(response);
-    String remedy =
-        status / 100 == 3
-            ? "; check the credentials, or use the URL that the server redirects to"
-            : "";
-    return Optional.of(new Failure(item, "got status code " + status + remedy, fault));
-  }
-
-  /** Whether the last response is about the message. A redirect may lead to a login page. */
-  private boolean hasReceivedMessage(WebResponse first, WebResponse last) {
-    URI from = first.uri;
-    URI to = last.uri;
-    boolean isSameQuery = Objects.equals(from.getQuery(), to.getQuery());
-    boolean isSamePath = from.getPath().replace("/", "").equals(to.getPath().replace("/", ""));
-    return (isSameQuery || gets.isEmpty())
-        && ((isSameQuery && isSamePath) || !HttpFaults.isWebPage(last));
+  private static Failure failure(Item item, WebResponse response) {
+    String reason = "got status code " + response.status + HttpFaults.remedy(response);
+    return new Failure(item, reason, HttpFaults.of(response));
   }
 
   /** Like Go's QueryEscape: letters, digits and -_.~ are unchanged, and a space becomes a plus. */

@@ -2,9 +2,7 @@ package io.herald.tools.sink;
 
 import static io.herald.tools.pipe.PartOptions.require;
 
-import io.herald.client.Reloaded;
 import io.herald.common.http.HttpUrl;
-import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
 import io.herald.common.retry.LogLimit;
@@ -22,10 +20,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.Instant;
-import java.time.ZonedDateTime;
-import java.time.format.DateTimeFormatter;
-import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -53,8 +47,8 @@ public final class OtlpOutput implements Output {
 
   /**
    * A 400 does not say whether the good records were stored (Loki stores them), so they are sent
-   * again. To bound these duplicates, a request has one record, plus one for this many that were
-   * accepted since the last 400.
+   * again, and a partial success rejects them along with the bad ones. To bound these duplicates, a
+   * request has one record, plus one for this many that were accepted since the last such response.
    */
   private static final int RECORDS_PER_DUPLICATE = 10;
 
@@ -106,16 +100,15 @@ public final class OtlpOutput implements Output {
   private Duration timeout;
 
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
-  private final LogLimit lossWarnings = new LogLimit(Duration.ofSeconds(30));
   private final AtomicLong acceptedInARow = new AtomicLong();
-  private final AtomicLong lost = new AtomicLong();
   private List<FixedHeader> fixedHeaders;
   private String endpoint;
-  private Reloaded<WebClient> client;
+  private HttpTargets.Target target;
+  private HttpSender sender;
 
   @Override
   public void check() {
-    HttpTargets.check(url, authority);
+    HttpSender.check(url, authority);
     require(parallel > 0, "--parallel must be positive");
     require(timeout.compareTo(Duration.ZERO) > 0, "--timeout must be positive");
     fixedHeaders = headers.stream().map(FixedHeader::parse).toList();
@@ -123,24 +116,21 @@ public final class OtlpOutput implements Output {
 
   @Override
   public List<CertificateExpiry> certificates() throws IOException {
-    return HttpTargets.expiries(authority);
+    return HttpSender.expiries(authority);
   }
 
   @Override
   public void open() throws IOException {
     check();
     endpoint = url.replaceFirst("^(\\w+://[^/?]+)/?(?=\\?|$)", "$1/v1/logs");
-    client = HttpTargets.client(timeout, authority);
+    HttpTargets targets = new HttpTargets(List.of(url), false);
+    target = targets.all().get(0);
+    sender = new HttpSender(targets, timeout, authority);
   }
 
   @Override
   public int parallelism() {
     return parallel;
-  }
-
-  @Override
-  public long lostCount() {
-    return lost.get();
   }
 
   @Override
@@ -158,11 +148,8 @@ public final class OtlpOutput implements Output {
       request.header("Content-Encoding", "gzip");
       body = gzip(body);
     }
-    return client
-        .current()
-        .send(request.post(OtlpEncoding.PROTOBUF.mediaType(), body))
-        .exceptionallyCompose(
-            failure -> CompletableFuture.failedStage(HttpTargets.away(url, failure)))
+    return sender
+        .send(target, request.post(OtlpEncoding.PROTOBUF.mediaType(), body))
         .thenCompose(
             response ->
                 response.status / 100 == 2
@@ -187,8 +174,7 @@ public final class OtlpOutput implements Output {
 
   /**
    * OTLP forbids retrying a partial success, which does not say which records were rejected. The
-   * request is therefore stored or rejected as a whole, whichever is true of most of its records.
-   * If it is stored, the rejected ones count in {@link #lostCount}.
+   * whole request is therefore rejected, so that the input keeps its messages.
    */
   private CompletionStage<List<Failure>> accepted(List<Item> items, WebResponse response) {
     ExportLogsPartialSuccess partial;
@@ -202,22 +188,17 @@ public final class OtlpOutput implements Output {
       }
       partial = ExportLogsPartialSuccess.getDefaultInstance();
     }
-    acceptedInARow.addAndGet(items.size());
     String message = Printable.of(partial.getErrorMessage(), EXCERPT);
-    long rejected = partial.getRejectedLogRecords();
-    if (rejected > 0) {
+    if (partial.getRejectedLogRecords() > 0) {
+      acceptedInARow.set(0);
       String reason =
           "the receiver rejected %d of the %d records in its request: %s"
-              .formatted(rejected, items.size(), message);
-      if (rejected >= items.size() - rejected) {
-        return CompletableFuture.completedStage(
-            items.stream().map(item -> new Failure(item, reason, Fault.MESSAGE)).toList());
-      }
-      long total = lost.addAndGet(rejected);
-      if (lossWarnings.allows(System.nanoTime())) {
-        LOG.warn("{}: {}; they are lost ({} so far)", this, reason, total);
-      }
-    } else if (!message.isEmpty() && warnings.allows(System.nanoTime())) {
+              .formatted(partial.getRejectedLogRecords(), items.size(), message);
+      return CompletableFuture.completedStage(
+          items.stream().map(item -> new Failure(item, reason, Fault.MESSAGE)).toList());
+    }
+    acceptedInARow.addAndGet(items.size());
+    if (!message.isEmpty() && warnings.allows(System.nanoTime())) {
       LOG.warn("{}: accepted all records, with a warning: {}", this, message);
     }
     return CompletableFuture.completedStage(List.of());
@@ -226,38 +207,15 @@ public final class OtlpOutput implements Output {
   /** OTLP would drop records after a 401, 404 or 500, but those errors need not be their fault. */
   private Exception error(WebResponse response) {
     String reason = ("got status code " + response.status + " " + excerpt(response.body)).strip();
-    return switch (HttpFaults.of(response)) {
-      case MESSAGE -> {
-        if (response.status != TOO_LARGE) { // the other records may be stored
-          acceptedInARow.set(0);
-        }
-        yield new RejectedException(reason);
-      }
-      case SUSPECT -> {
-        acceptedInARow.set(0);
-        yield new BadRequestException(reason);
-      }
-      case EITHER -> new ServerErrorException(reason);
-      default ->
-          new RetryLaterException(
-              reason, retryAfter(response.header("Retry-After").orElse("0"), Instant.now()));
-    };
+    Fault fault = HttpFaults.of(response);
+    if (fault == Fault.SUSPECT || (fault == Fault.MESSAGE && response.status != TOO_LARGE)) {
+      acceptedInARow.set(0); // the other records may be stored
+    }
+    return HttpFaults.exception(response, reason);
   }
 
   private static String excerpt(byte[] response) {
     return Printable.of(OtlpEncoding.readStatus(response), EXCERPT);
-  }
-
-  /** Reads seconds or a date; zero if the header is malformed. */
-  static Duration retryAfter(String header, Instant now) {
-    try {
-      return header.matches("\\d{1,18}")
-          ? Duration.ofSeconds(Long.parseLong(header))
-          : Duration.between(
-              now, ZonedDateTime.parse(header, DateTimeFormatter.RFC_1123_DATE_TIME).toInstant());
-    } catch (DateTimeParseException malformed) {
-      return Duration.ZERO;
-    }
   }
 
   @Override

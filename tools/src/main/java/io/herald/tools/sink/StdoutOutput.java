@@ -46,7 +46,10 @@ public final class StdoutOutput extends BlockingOutput {
       }
       flush();
     } catch (IOException e) {
-      throw new GoneException("standard output is closed"); // for example, when piped into "head"
+      // Java has no exception class for EPIPE, which is normal for a reader such as "head".
+      throw String.valueOf(e.getMessage()).contains("pipe")
+          ? new GoneException("standard output is closed")
+          : new GoneException("cannot write to standard output: " + e.getMessage(), e);
     }
     return List.of();
   }

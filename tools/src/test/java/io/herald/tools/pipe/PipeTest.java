@@ -295,16 +295,16 @@ class PipeTest {
     Item suspect = new Item("t", "1", 1, 1, new byte[1], Receipt.NONE);
     List<Item> other = List.of(suspect.withKey("other"));
     long beforeFailure = suspects.writeStarted(other);
-    assertThat(suspects.failed(suspect)).isFalse();
+    assertThat(suspects.failed(suspect)).isZero();
     suspects.accepted(other, beforeFailure);
     suspects.accepted(List.of(suspect.withTopic("elsewhere")), suspects.writeStarted(other));
 
     suspects.writeStarted(List.of(suspect));
     suspects.accepted(other, suspects.writeStarted(other));
-    assertThat(suspects.failed(suspect)).isFalse();
+    assertThat(suspects.failed(suspect)).isZero();
 
     suspects.writeStarted(List.of(suspect));
-    assertThat(suspects.failed(suspect)).isTrue();
+    assertThat(suspects.failed(suspect)).isOne();
   }
 
   /** With a pause after each bad item, this would take hours. */

@@ -145,7 +145,7 @@ class ElasticsearchOutputTest {
     "400, mapper_parsing_exception, failed to parse field [n], MESSAGE",
     "400, illegal_argument_exception, Limit of total fields [1000] has been exceeded, MESSAGE",
     "400, illegal_argument_exception, pipeline with id [parse] does not exist, SUSPECT",
-    "400, index_closed_exception, closed, SUSPECT",
+    "400, index_closed_exception, closed, DESTINATION",
     "400, invalid_index_name_exception, Invalid index name [_a], EITHER",
     "403, security_exception, action [indices:admin/mapping/auto_put] is unauthorized, DESTINATION"
   })

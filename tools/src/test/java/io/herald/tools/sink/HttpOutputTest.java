@@ -92,9 +92,9 @@ class HttpOutputTest {
     return NumberedInput.with(new HttpOutput("test"), "--post=" + url);
   }
 
-  /** The first three ask for a GET, which has no body. */
+  /** A client that turns the POST into a GET loses the body. */
   @ParameterizedTest
-  @ValueSource(ints = {301, 302, 303, 307, 308})
+  @ValueSource(ints = {301, 302, 307, 308})
   void aMessageIsStoredOnlyIfTheServerReceivedIt(int status) throws Exception {
     redirect = status;
     redirects.set(2);
@@ -174,7 +174,14 @@ class HttpOutputTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"--post=%s, 307", "--get=%s?m=%%s, 302", "--get=%s/%%s, 302"})
+  @CsvSource({
+    "--post=%s, 301",
+    "--post=%s, 302",
+    "--post=%s, 303",
+    "--post=%s, 307",
+    "--get=%s?m=%%s, 302",
+    "--get=%s/%%s, 302"
+  })
   void aLoginPageHasNotStoredTheMessage(String option, int status) throws Exception {
     server.createContext("/login", exchange -> respond(exchange, 200, "<html>Sign in"));
     server.createContext(

@@ -17,7 +17,6 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -79,7 +78,9 @@ class OtlpOutputTest {
       if (status == 200 || (status == 400 && storesTheRest)) {
         bodies.stream().filter(body -> !body.equals("bad")).forEach(stored::add);
       }
-      exchange.getResponseHeaders().add("Retry-After", "2");
+      if (status == 429) {
+        exchange.getResponseHeaders().add("Retry-After", "2");
+      }
       exchange.getResponseHeaders().add("Connection", "close"); // avoids a delayed ACK
       exchange.sendResponseHeaders(status, 0);
       exchange
@@ -152,13 +153,12 @@ class OtlpOutputTest {
 
     assertThatThrownBy(this::writeOne)
         .hasCauseInstanceOf(IOException.class)
-        .hasMessageContaining(status + " why");
+        .hasMessageContaining("status code " + status);
   }
 
   @ParameterizedTest
   @EnumSource
-  void aPartialSuccessIsNotRetriedAndCountsAsMostOfItsRecordsDo(OtlpEncoding encoding)
-      throws Exception {
+  void aPartialSuccessIsNotRetriedAndFinishesNoRecord(OtlpEncoding encoding) throws Exception {
     OtlpOutput output = output();
     output.open();
     for (int i = 0; i < 20; i++) {
@@ -166,30 +166,15 @@ class OtlpOutputTest {
     }
 
     success = encoding.response(1, "too old");
-    assertThat(write(output, 3)).isEmpty();
-    assertThat(output.lostCount()).isOne();
-
-    success = encoding.response(2, "too old");
     assertThat(write(output, 3))
         .hasSize(3)
         .allMatch(
             each ->
                 each.fault() == Fault.MESSAGE
-                    && each.reason().endsWith("2 of the 3 records in its request: too old"));
-    assertThat(output.lostCount()).as("dead letters are not lost").isOne();
-  }
-
-  @Test
-  @Tag("long")
-  void thePipeCountsRecordsThatWereRejectedWithoutBeingIdentified() throws Exception {
-    OtlpOutput output = output();
-    output.open();
-    for (int i = 0; i < 20; i++) {
-      write(output, 1);
-    }
-    success = OtlpEncoding.PROTOBUF.response(1, "too old");
-
-    assertThat(new NumberedInput(3, i -> "" + i).statsAfterMovingTo(output).lost()).isOne();
+                    && each.reason().endsWith("1 of the 3 records in its request: too old"));
+    assertThatThrownBy(() -> write(output, 2))
+        .as("the next bad record has no neighbors")
+        .isInstanceOf(Output.RejectedException.class);
   }
 
   @ParameterizedTest
@@ -209,11 +194,5 @@ class OtlpOutputTest {
 
     success = "<html>Sign in".getBytes(UTF_8);
     assertThatThrownBy(this::writeOne).hasCauseInstanceOf(IOException.class);
-  }
-
-  @Test
-  void retryAfterMayBeADate() {
-    assertThat(OtlpOutput.retryAfter("Thu, 01 Jan 1970 00:00:09 GMT", Instant.EPOCH)).hasSeconds(9);
-    assertThat(OtlpOutput.retryAfter("soon", Instant.EPOCH)).isZero();
   }
 }
