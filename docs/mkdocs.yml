@@ -78,6 +78,7 @@ nav:
       - docs/reference/storage-format.md
       - docs/reference/access-control.md
       - docs/reference/limits.md
+      - docs/reference/failure-detection.md
       - docs/reference/library-workarounds.md
       - docs/differences-from-nsqd.md
       - docs/performance.md
@@ -87,4 +88,20 @@ nav:
   - Development:
       - ARCHITECTURE.md
       - CONTRIBUTING.md
-      - docs/decisions/README.md
+      - docs/development/changes.md
+      - docs/development/tests.md
+  - Design:
+      - docs/design/README.md
+      - docs/design/threads.md
+      - docs/design/storage.md
+      - docs/design/retention.md
+      - docs/design/publishing.md
+      - docs/design/delivery.md
+      - docs/design/topics.md
+      - docs/design/fairness.md
+      - docs/design/clustering.md
+      - docs/design/replication.md
+      - docs/design/backups.md
+      - docs/design/security.md
+      - docs/design/integrations.md
+      - docs/design/testing.md

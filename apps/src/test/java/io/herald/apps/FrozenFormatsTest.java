@@ -177,7 +177,7 @@ class FrozenFormatsTest {
         problems.add("%nis in no format: %s".formatted(line(key)));
       }
     }
-    assertThat(problems).as("see \"Change a format\" in CONTRIBUTING.md").isEmpty();
+    assertThat(problems).as("see \"Change a format\" in docs/development/changes.md").isEmpty();
   }
 
   private static Rule rule(String key) {

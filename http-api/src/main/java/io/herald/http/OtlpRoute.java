@@ -38,7 +38,7 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * POST /v1/logs. Each service in a request publishes separately, so that its limit does not affect
- * the others (decision 72).
+ * the others (docs/design/integrations.md).
  */
 final class OtlpRoute {
   /** The limit of the OpenTelemetry Collector's receiver, for which senders size their batches. */

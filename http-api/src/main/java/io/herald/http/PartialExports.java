@@ -13,7 +13,8 @@ import java.util.function.Supplier;
 
 /**
  * Records which batches of failed OTLP requests are stored, because a client can only retry a whole
- * request (decision 72). Losing an entry causes duplicates, but no loss. Thread-safe.
+ * request (docs/design/integrations.md). Losing an entry causes duplicates, but no loss.
+ * Thread-safe.
  */
 final class PartialExports {
   /** An entry needs about 300 bytes, plus one bit for each batch. */

@@ -228,7 +228,7 @@ class ModuleRulesTest {
           .dependOnClassesThat()
           .areAssignableTo(Thread.class);
 
-  /** The code that the simulation runs, which must not escape it (decision 76). */
+  /** The code that the simulation runs, which must not escape it (docs/design/testing.md). */
   private static final DescribedPredicate<JavaClass> SIMULATED =
       resideInAnyPackage(
               BROKER,

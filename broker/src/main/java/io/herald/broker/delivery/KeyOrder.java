@@ -22,10 +22,11 @@ import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 
 /**
- * Delivers the messages of each key one at a time, in offset order (decision 48). A key has one
- * <em>active</em> message, which the ledger treats like any other. The rest wait in the key's queue
- * as bare offsets, without a <em>slot</em> (an entry in {@link UnfinishedMessages}). When the
- * active message is finished, the next one gets a slot and is queued for its first delivery.
+ * Delivers the messages of each key one at a time, in offset order (docs/design/delivery.md). A key
+ * has one <em>active</em> message, which the ledger treats like any other. The rest wait in the
+ * key's queue as bare offsets, without a <em>slot</em> (an entry in {@link UnfinishedMessages}).
+ * When the active message is finished, the next one gets a slot and is queued for its first
+ * delivery.
  *
  * <pre>
  *           key is free              finished              stored

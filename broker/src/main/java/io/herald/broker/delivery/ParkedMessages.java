@@ -16,10 +16,11 @@ import java.util.TreeSet;
 import java.util.stream.IntStream;
 
 /**
- * Messages that were published as deferred and wait in the log instead of in memory (decision 41).
- * One {@link DeferredSpan} represents thousands of them, as a range of offsets and the earliest due
- * time. Shortly before that time, the channel rereads the range ({@link Scan}), loads the earliest
- * messages into the ledger as ordinary deferred messages, and raises the span's due time.
+ * Messages that were published as deferred and wait in the log instead of in memory
+ * (docs/design/delivery.md). One {@link DeferredSpan} represents thousands of them, as a range of
+ * offsets and the earliest due time. Shortly before that time, the channel rereads the range
+ * ({@link Scan}), loads the earliest messages into the ledger as ordinary deferred messages, and
+ * raises the span's due time.
  *
  * <pre>
  *   due ^    p      p  |  p     p |       p = parked

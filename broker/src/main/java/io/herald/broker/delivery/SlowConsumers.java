@@ -7,8 +7,8 @@ import java.util.Map;
 
 /**
  * Detects the slow consumers of a channel. In an ordered channel, it withholds messages from them
- * while a faster consumer has capacity (decision 56). It never limits the consumers of an unordered
- * channel.
+ * while a faster consumer has capacity (docs/design/delivery.md). It never limits the consumers of
+ * an unordered channel.
  *
  * <p>A consumer is <em>slow</em> if each of its last {@value #SAMPLES} messages took {@value
  * #SLOW_FACTOR} times as long as any of the last {@value #SAMPLES} messages of another ready

@@ -40,8 +40,8 @@ import java.util.stream.LongStream;
 
 /**
  * Receives an import. It uses only ordinary broker requests, so it works on every store and while
- * clients use the same topics (decision 84). Every request is safe to repeat. The stages fail with
- * a {@link BrokerException}.
+ * clients use the same topics (docs/design/backups.md). Every request is safe to repeat. The stages
+ * fail with a {@link BrokerException}.
  */
 public final class ImportService {
   /** A retry must reach the partition that has seen its deduplication key. */

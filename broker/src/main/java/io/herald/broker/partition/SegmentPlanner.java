@@ -28,9 +28,10 @@ import java.util.stream.Stream;
  *       possible.
  * </ol>
  *
- * <p>Finished messages leave the log in a bounded time, whatever the traffic (decision 95). The
- * open segment is sealed once its first message is as old as the retention age, and a segment whose
- * last message is that old loses its finished messages, however few they are.
+ * <p>Finished messages leave the log in a bounded time, whatever the traffic
+ * (docs/design/retention.md). The open segment is sealed once its first message is as old as the
+ * retention age, and a segment whose last message is that old loses its finished messages, however
+ * few they are.
  */
 final class SegmentPlanner {
   /** The most segments that a partition reports as reclaimable at once when disk space is low. */

@@ -18,7 +18,7 @@ import java.util.function.LongSupplier;
 
 /**
  * The only wall clock of a node. It follows the system clock, but protects the node from one that
- * is temporarily wrong (decision 42). Thread-safe.
+ * is temporarily wrong (docs/design/storage.md). Thread-safe.
  *
  * <pre>
  * the system clock moves       this clock

@@ -17,7 +17,7 @@ import java.util.function.Supplier;
 /**
  * The process-wide resources that a node uses besides Akka and the {@link NodeClock}: threads,
  * timers, a heap, secrets and singletons. The simulation installs a separate runtime for each
- * simulated node (decision 76). Thread-safe.
+ * simulated node (docs/design/testing.md). Thread-safe.
  */
 public class NodeRuntime {
   /** The size of a {@link #pool} that starts a thread whenever none is idle. */

@@ -4,7 +4,8 @@ package io.herald.cluster.runtime;
  * How many bytes a sender may have in flight to another node. The window equals the bytes completed
  * in the last four round trips, or in the last second if that is shorter. A high-latency link
  * therefore gets a window that fills it, while a low-latency or slow link keeps the minimum and
- * builds no long queue. The caller limits the result to its memory budget (decision 92).
+ * builds no long queue. The caller limits the result to its memory budget
+ * (docs/design/fairness.md).
  *
  * <p>Queuing inflates the measured round-trip time, so a higher measurement is accepted only if the
  * timed send began on an idle link. Not thread-safe.

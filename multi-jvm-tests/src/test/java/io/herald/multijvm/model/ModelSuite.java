@@ -22,7 +22,7 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /**
  * Compares one store with the model. The properties {@code model.*} are described in
- * CONTRIBUTING.md.
+ * docs/development/tests.md.
  */
 @HeraldOnly("loses messages in a crash")
 @TestInstance(Lifecycle.PER_CLASS)

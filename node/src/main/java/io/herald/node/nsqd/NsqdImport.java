@@ -22,8 +22,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Hands nsqd's topics, channels, pauses and messages over to one store, once (decision 84). The
- * start of a single node and {@code herald import} both use it.
+ * Hands nsqd's topics, channels, pauses and messages over to one store, once
+ * (docs/design/backups.md). The start of a single node and {@code herald import} both use it.
  *
  * <pre>
  *   lock ─► compare with the record ─► read everything ─► check the space ─► write the record

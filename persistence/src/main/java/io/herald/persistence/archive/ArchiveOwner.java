@@ -26,7 +26,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The ID under which a data directory owns objects in the archive. A copy of the directory takes a
- * new ID, so that it never modifies the original's objects; see decision 80. Thread-safe.
+ * new ID, so that it never modifies the original's objects; see docs/design/retention.md.
+ * Thread-safe.
  *
  * <p>A directory is a copy if its path, inodes or time of its last restore differ from the recorded
  * ones. To detect other copies, a counter is stored both in the directory and, under the ID, in the

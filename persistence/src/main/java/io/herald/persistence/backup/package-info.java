@@ -1,6 +1,6 @@
 /**
- * Backups of the embedded and the replicated store (decision 98). A <em>point</em> is a consistent
- * copy of all logs, and consists of {@link io.herald.persistence.backup.Piece}s.
+ * Backups of the embedded and the replicated store (docs/design/backups.md). A <em>point</em> is a
+ * consistent copy of all logs, and consists of {@link io.herald.persistence.backup.Piece}s.
  *
  * <pre>
  *  on a node                                in the herald command

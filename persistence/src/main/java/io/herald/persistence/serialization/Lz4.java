@@ -8,9 +8,9 @@ import net.jpountz.lz4.LZ4Exception;
 import net.jpountz.lz4.LZ4Factory;
 
 /**
- * Compresses the payloads that nodes send to each other (decision 91). A payload of 512 bytes to 64
- * MiB that shrinks by at least an eighth is sent in the following format. Any other payload is sent
- * unchanged. Thread-safe.
+ * Compresses the payloads that nodes send to each other (docs/design/replication.md). A payload of
+ * 512 bytes to 64 MiB that shrinks by at least an eighth is sent in the following format. Any other
+ * payload is sent unchanged. Thread-safe.
  *
  * <pre>
  *  0  0xFF     1

@@ -10,7 +10,7 @@ import java.util.UUID;
 
 /**
  * The header in which pipes list the sites that a message has left, so that it does not return to
- * them (decision 93). Its value is their IDs, oldest first and separated by commas.
+ * them (docs/design/integrations.md). Its value is their IDs, oldest first and separated by commas.
  */
 public final class VisitedSites {
   public static final String HEADER = "herald-sites";

@@ -224,7 +224,7 @@ public final class RatisNode implements RaftNode {
     long silence = settings.failureAfter().toMillis();
     // Ratis sends heartbeats every half of the minimum timeout, and a leader without a quorum
     // steps down after the maximum timeout. A follower notices a silent leader after one to
-    // two timeouts. See decision 37.
+    // two timeouts. See docs/design/replication.md.
     RaftServerConfigKeys.Rpc.setTimeoutMin(properties, millis(silence * 2 / 5));
     RaftServerConfigKeys.Rpc.setTimeoutMax(properties, millis(silence * 2 / 3));
     // A leader that has lost its quorum may have the longest log, so it must be able to

@@ -43,7 +43,8 @@ import org.slf4j.LoggerFactory;
 /**
  * RPC between replica nodes over pooled connections. Each call has exclusive use of a connection:
  * the calling thread writes the request and reads the response, and a single thread on the other
- * node reads, handles and responds to it. No other thread has to wake up (decision 37).
+ * node reads, handles and responds to it. No other thread has to wake up
+ * (docs/design/replication.md).
  *
  * <pre>
  *  0  kind     1  of a request: {@link Kind}; of a response: 0, 1 = an error, 2 = the wrong node
