@@ -37,6 +37,15 @@ public final class FileStatus {
     return of(path, options).isPresent();
   }
 
+  /**
+   * A value that tells a file from its replacement under the same name, or empty if there is no such
+   * file. Where the file system has no inodes, it is the path.
+   */
+  public static Optional<Object> identity(Path path) throws IOException {
+    return of(path)
+        .map(file -> file.fileKey() == null ? path.toAbsolutePath().normalize() : file.fileKey());
+  }
+
   public static boolean isDirectory(Path path, LinkOption... options) throws IOException {
     return of(path, options).filter(BasicFileAttributes::isDirectory).isPresent();
   }

@@ -1,5 +1,9 @@
 package io.herald.tools.sink;
 
+import java.util.Optional;
+import java.nio.file.FileSystemException;
+import java.nio.ByteBuffer;
+import io.herald.common.file.LockedFile;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
@@ -13,10 +17,8 @@ import io.herald.tools.pipe.Output.Reopening;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
-import java.io.RandomAccessFile;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,7 +39,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Writes one line per message, like nsq_to_file. A message is durable once its file is fsynced;
- * each fsync covers all messages that arrived during the previous one.
+ * each fsync covers all messages that arrived during the previous one. If a file is deleted,
+ * moved or replaced, the next messages go to a new one.
  *
  * <pre>
  *   work-dir/orders.host-000001.2026-12-19_22.log.gz ──rotated──► output-dir/…
@@ -215,6 +218,9 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private final String topic;
     private final String format;
     private FileChannel channel;
+    private Optional<Object> identity = Optional.empty();
+    private LockedFile lock; // null unless this is the first pipe that appends to the file
+    private boolean wasDisplaced; // another program has changed the previous file
     private OutputStream out;
     private GZIPOutputStream member; // a gzip file may have several members
     private Path path;
@@ -249,8 +255,10 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     /** Writes all items or none. */
     void write(List<Item> items) throws IOException {
       try {
+        closeIfDisplaced();
         for (Item item : items) {
           if (needsRotation()) {
+            requireInPlace();
             open();
           }
           OutputStream to = gzip ? member() : out;
@@ -259,9 +267,33 @@ public final class FileOutput extends BlockingOutput implements Reopening {
           bytes += item.body().length + 1L;
         }
         sync();
+        requireInPlace();
       } catch (IOException e) {
         abandon();
         throw e;
+      }
+    }
+
+    private boolean isDisplaced() throws IOException {
+      return channel != null && (isTruncated() || !FileStatus.identity(path).equals(identity));
+    }
+
+    private boolean isTruncated() throws IOException {
+      return channel.size() < safeBytes;
+    }
+
+    private void requireInPlace() throws IOException {
+      if (isDisplaced()) {
+        wasDisplaced = true;
+        throw new IOException(path + " was deleted or replaced during a write");
+      }
+    }
+
+    private void closeIfDisplaced() throws IOException {
+      if (isDisplaced()) {
+        LOG.info("[{}] {} was deleted, moved, replaced or truncated; closing it", topic, path);
+        wasDisplaced = true;
+        close();
       }
     }
 
@@ -284,19 +316,31 @@ public final class FileOutput extends BlockingOutput implements Reopening {
 
     /** Removes the incomplete line of a failed write. */
     private void abandon() {
-      FileChannel failed = channel;
-      channel = null;
       member = null;
-      if (failed == null) {
+      if (channel == null) {
         return;
       }
-      try (failed) {
-        failed.truncate(safeBytes);
+      try {
+        try {
+          channel.truncate(safeBytes);
+        } finally {
+          release();
+        }
         if (isMoved()) {
           move();
         }
       } catch (IOException e) {
         LOG.warn("[{}] {} may end with an incomplete line: {}", topic, path, e.toString());
+      }
+    }
+
+    private void release() throws IOException {
+      FileChannel open = channel;
+      LockedFile held = lock;
+      channel = null;
+      lock = null;
+      try (held) {
+        open.close();
       }
     }
 
@@ -351,14 +395,19 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       } catch (FileAlreadyExistsException e) {
         return false;
       }
-      if (!isNew) {
-        cutHalfLine();
+      identity = FileStatus.identity(path);
+      if (identity.isEmpty()) {
+        throw new IOException(path + " was deleted while it was being opened");
       }
+      lock = isNew ? null : tryLock();
+      if (lock != null) {
+        repairLastLine();
+      }
+      wasDisplaced = false;
       bytes = channel.size();
       safeBytes = bytes;
       if (rotateSize > 0 && bytes > rotateSize) {
-        channel.close();
-        channel = null;
+        release();
         return false;
       }
       out = new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES);
@@ -368,30 +417,36 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     }
 
     /**
-     * Removes a partial message left by a killed pipe; the message will be redelivered. The last
-     * line is left alone while another process is writing to the file.
+     * Removes a partial message left by a killed pipe; the message will be redelivered. If an editor
+     * has saved the file without its last line feed, that line is a whole message.
      */
-    private void cutHalfLine() throws IOException {
+    private void repairLastLine() throws IOException {
       long size = channel.size();
-      long end = endOfLastLine(path);
-      if (end < size && isAlone() && channel.size() == size) {
+      long end = endOfLastLine(lock.channel(), size);
+      if (end < size && wasDisplaced) {
+        channel.write(ByteBuffer.wrap(new byte[] {'\n'}));
+      } else if (end < size && channel.size() == size) {
         channel.truncate(end);
         LOG.info("[{}] {} ended with an incomplete line; removed it", topic, path);
       }
     }
 
-    /** Locks the file until it is closed. */
-    private boolean isAlone() {
+    /** Null if another pipe may be in the middle of a line. */
+    private LockedFile tryLock() throws FileSystemException {
       try {
-        return channel.tryLock() != null;
-      } catch (IOException | OverlappingFileLockException e) {
-        return false;
+        return LockedFile.tryOpen(path, StandardOpenOption.READ, StandardOpenOption.WRITE)
+            .orElse(null);
+      } catch (FileSystemException cannotOpen) {
+        throw cannotOpen;
+      } catch (IOException locksUnsupported) {
+        return null;
       }
     }
 
     /** Rotates the file if due and completes its gzip member, even if no messages arrive. */
     void rotateIfDue() {
       try {
+        closeIfDisplaced();
         if (member != null) {
           endMember();
         }
@@ -424,15 +479,16 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       if (channel == null) {
         return;
       }
-      if (isBlank) {
+      if (isTruncated()) {
+        member = null; // its header is gone
+      } else if (isBlank) {
         member(); // an empty file is not valid gzip
       }
       if (member != null) {
         endMember();
       }
       sync();
-      channel.close();
-      channel = null;
+      release();
       if (isMoved()) {
         move();
       }
@@ -440,6 +496,9 @@ public final class FileOutput extends BlockingOutput implements Reopening {
 
     /** Moves the file to the output directory, without replacing another one. */
     private void move() throws IOException {
+      if (!FileStatus.exists(path)) {
+        return;
+      }
       Path target = in(outputDirectory);
       while (!tryMove(target)) {
         LOG.warn("[{}] {} already exists; trying the next <REV>", topic, target);
@@ -463,22 +522,21 @@ public final class FileOutput extends BlockingOutput implements Reopening {
   }
 
   /** The offset after the last line feed, or 0. */
-  private static long endOfLastLine(Path file) throws IOException {
-    try (RandomAccessFile read = new RandomAccessFile(file.toFile(), "r")) {
-      byte[] block = new byte[BUFFER_BYTES];
-      for (long from = read.length(); from > 0; ) {
-        int length = (int) Math.min(block.length, from);
-        from -= length;
-        read.seek(from);
-        read.readFully(block, 0, length);
-        for (int i = length - 1; i >= 0; i--) {
-          if (block[i] == '\n') {
-            return from + i + 1;
-          }
+  private static long endOfLastLine(FileChannel file, long size) throws IOException {
+    ByteBuffer block = ByteBuffer.allocate(BUFFER_BYTES);
+    for (long from = size; from > 0; ) {
+      int length = (int) Math.min(BUFFER_BYTES, from);
+      from -= length;
+      if (file.read(block.clear().limit(length), from) < length) {
+        throw new IOException("the file was truncated while its last line was being read");
+      }
+      for (int i = length - 1; i >= 0; i--) {
+        if (block.get(i) == '\n') {
+          return from + i + 1;
         }
       }
-      return 0;
     }
+    return 0;
   }
 
   /** One of several gzip streams in a file; each can be read on its own. */

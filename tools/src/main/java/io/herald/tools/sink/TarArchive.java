@@ -1,8 +1,11 @@
 package io.herald.tools.sink;
 
+import java.util.Optional;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.channels.Channels;
+import io.herald.common.file.LockedFile;
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdInputStream;
-import io.herald.common.file.PrivateFiles;
 import io.herald.tools.pipe.Item;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -12,7 +15,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -102,13 +104,15 @@ final class TarArchive implements AutoCloseable {
     }
   }
 
+  private final LockedFile file;
   private final FileChannel channel;
   private final Compression compression;
   private final byte[] end;
   private long size;
 
-  private TarArchive(FileChannel channel, Compression compression) throws IOException {
-    this.channel = channel;
+  private TarArchive(LockedFile file, Compression compression) throws IOException {
+    this.file = file;
+    this.channel = file.channel();
     this.compression = compression;
     this.end = compression.pack(new byte[END_BYTES]);
   }
@@ -116,18 +120,18 @@ final class TarArchive implements AutoCloseable {
   /**
    * Creates an empty archive and locks it, to show other processes that it is being written.
    *
-   * @throws java.nio.file.FileAlreadyExistsException if the file exists
+   * @throws FileAlreadyExistsException if the file exists, or another pipe has locked it first
    */
   static TarArchive create(Path path, Compression compression) throws IOException {
-    FileChannel channel =
-        PrivateFiles.open(path, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW);
+    LockedFile file =
+        LockedFile.tryOpen(path, StandardOpenOption.WRITE, StandardOpenOption.CREATE_NEW)
+            .orElseThrow(() -> new FileAlreadyExistsException(path.toString()));
     try {
-      channel.tryLock();
-      TarArchive archive = new TarArchive(channel, compression);
+      TarArchive archive = new TarArchive(file, compression);
       archive.write(new byte[0]);
       return archive;
     } catch (IOException e) {
-      channel.close();
+      file.close();
       Files.delete(path); // otherwise each attempt on a full disk leaves another file
       throw e;
     }
@@ -188,23 +192,30 @@ final class TarArchive implements AutoCloseable {
     return size;
   }
 
-  @Override
-  public void close() throws IOException {
-    channel.force(true);
-    channel.close();
+  /** False if the archive has been deleted, moved, replaced or truncated. */
+  boolean isAt(Path path) throws IOException {
+    return file.isAt(path) && channel.size() >= size + end.length;
   }
 
-  /** Completes an archive after a crash; false if another process is still writing it. */
+  @Override
+  public void close() throws IOException {
+    try (file) {
+      channel.force(true);
+    }
+  }
+
+  /** Completes an archive after a crash; false if another pipe is still writing it. */
   static boolean repair(Path path, Compression compression) throws IOException {
-    try (FileChannel lock =
-        FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      if (lock.tryLock() == null) {
-        return false;
-      }
-      if (!isWhole(path, compression)) {
+    Optional<LockedFile> locked =
+        LockedFile.tryOpen(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
+    if (locked.isEmpty()) {
+      return false;
+    }
+    try (LockedFile file = locked.get()) {
+      if (!isWhole(file, compression)) {
         Path copy = Path.of(path + ".repaired");
         Files.deleteIfExists(copy);
-        if (!copyWhole(path, copy, compression)) {
+        if (!copyWhole(file, copy, compression)) {
           Path kept =
               Files.move(path, Path.of(path + "." + System.currentTimeMillis() + ".damaged"));
           LOG.warn(
@@ -216,13 +227,11 @@ final class TarArchive implements AutoCloseable {
         Files.move(copy, path, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
       }
       return true;
-    } catch (OverlappingFileLockException e) {
-      return false; // another pipe in this process
     }
   }
 
-  private static boolean isWhole(Path path, Compression compression) throws IOException {
-    try (TarArchiveInputStream tar = read(path, compression)) {
+  private static boolean isWhole(LockedFile file, Compression compression) {
+    try (TarArchiveInputStream tar = read(new WatchedInput(file), compression)) {
       while (tar.getNextEntry() != null) {
         tar.transferTo(OutputStream.nullOutputStream());
       }
@@ -233,9 +242,9 @@ final class TarArchive implements AutoCloseable {
   }
 
   /** Copies the readable entries, and returns whether only a torn end is left out. */
-  private static boolean copyWhole(Path from, Path to, Compression compression) throws IOException {
+  private static boolean copyWhole(LockedFile from, Path to, Compression compression) throws IOException {
     try (TarArchive copy = create(to, compression);
-        WatchedInput file = new WatchedInput(Files.newInputStream(from))) {
+        WatchedInput file = new WatchedInput(from)) {
       List<Entry> entries = new ArrayList<>();
       long bytes = 0;
       try (TarArchiveInputStream tar = read(file, compression)) {
@@ -261,13 +270,17 @@ final class TarArchive implements AutoCloseable {
     }
   }
 
-  /** Records whether its reader has needed more bytes than there are. */
+  /** Reads a file from its start, and records whether more bytes were needed than there are. */
   private static final class WatchedInput extends FilterInputStream {
     private boolean isExhausted;
 
-    WatchedInput(InputStream in) {
-      super(in);
+    WatchedInput(LockedFile file) throws IOException {
+      super(Channels.newInputStream(file.channel().position(0)));
     }
+
+    /** Leaves the file open, and so locked. */
+    @Override
+    public void close() {}
 
     @Override
     public int read(byte[] target, int offset, int length) throws IOException {
@@ -284,12 +297,8 @@ final class TarArchive implements AutoCloseable {
     }
   }
 
-  /** Opens an archive for reading, even if it is incomplete. */
-  static TarArchiveInputStream read(Path path, Compression compression) throws IOException {
-    return read(Files.newInputStream(path), compression);
-  }
-
-  private static TarArchiveInputStream read(InputStream file, Compression compression)
+  /** Reads an archive, even if it is incomplete. */
+  static TarArchiveInputStream read(InputStream file, Compression compression)
       throws IOException {
     return new TarArchiveInputStream(compression.unpack(new BufferedInputStream(file)));
   }

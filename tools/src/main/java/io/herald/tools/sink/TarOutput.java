@@ -1,5 +1,6 @@
 package io.herald.tools.sink;
 
+import java.nio.file.NoSuchFileException;
 import io.herald.client.ClientSettings;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
@@ -92,12 +93,20 @@ public final class TarOutput extends BlockingOutput {
     PrivateFiles.createDirectories(directory);
     try (DirectoryStream<Path> left = Files.newDirectoryStream(directory, "*" + PART)) {
       for (Path each : left) {
-        if (TarArchive.repair(each, compression(each))) {
-          complete(each);
-        }
+        completeUnlessOpen(each);
       }
     }
     every(CHECK_INTERVAL, this::completeIfDue);
+  }
+
+  private void completeUnlessOpen(Path part) throws IOException {
+    try {
+      if (TarArchive.repair(part, compression(part))) {
+        complete(part);
+      }
+    } catch (NoSuchFileException e) {
+      LOG.debug("{} has been deleted, or completed by another pipe", part);
+    }
   }
 
   private static Compression compression(Path part) {
@@ -118,12 +127,16 @@ public final class TarOutput extends BlockingOutput {
       begin();
     }
     archive.append(items.stream().map(TarArchive.Entry::of).toList());
+    if (!archive.isAt(path)) {
+      throw new IOException(path + " was deleted or replaced during a write");
+    }
     return List.of();
   }
 
-  private boolean isDue() {
+  private boolean isDue() throws IOException {
     return archive != null
         && (!name.equals(currentName())
+            || !archive.isAt(path)
             || (rotateSize > 0 && archive.size() > rotateSize)
             || (!rotateInterval.isZero()
                 && System.nanoTime() - openedAt > rotateInterval.toNanos()));
@@ -148,7 +161,7 @@ public final class TarOutput extends BlockingOutput {
       try {
         archive = FileStatus.exists(target) ? null : TarArchive.create(path, compression);
       } catch (FileAlreadyExistsException e) {
-        LOG.debug("{} is being written by another process", path);
+        LOG.debug("{} is being written by another pipe", path);
       }
     }
     openedAt = System.nanoTime();
@@ -175,10 +188,15 @@ public final class TarOutput extends BlockingOutput {
   }
 
   private void completeArchive() throws IOException {
-    TarArchive last = archive;
-    archive = null;
-    last.close();
-    complete(path);
+    try (TarArchive last = archive) {
+      archive = null;
+      if (last.isAt(path)) {
+        complete(path); // while it is locked, so that no other pipe completes it
+        return;
+      }
+    }
+    LOG.warn("{} was deleted, moved or replaced; later messages go to a new archive", path);
+    completeUnlessOpen(path);
   }
 
   private void complete(Path part) throws IOException {

@@ -1,5 +1,12 @@
 package io.herald.tools.sink;
 
+import io.herald.common.file.FileStatus;
+import java.util.ArrayList;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import org.junit.jupiter.params.provider.CsvSource;
+import java.util.zip.GZIPInputStream;
+import java.nio.file.StandardCopyOption;
+import java.io.InputStream;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
@@ -21,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What a killed pipe has left at the end of a file. */
+/** Files that a killed pipe has left, and that other programs change. */
 class FileOutputTest {
   private static final String HALF = "half a message ".repeat(10_000);
 
@@ -108,5 +115,71 @@ class FileOutputTest {
       append();
     }
     assertThat(file).hasContent("whole\n" + HALF + "line 0\nline 1\n");
+  }
+
+  @Test
+  void aSecondPipeLeavesTheFileLocked() throws Exception {
+    FileOutput first = output();
+    FileOutput second = output();
+    for (FileOutput output : List.of(first, second)) {
+      output.open();
+      write(output, "line");
+    }
+    assertThat(LockProbe.isLocked(file)).isTrue();
+    second.close();
+    first.close();
+    assertThat(file).hasContent("whole\nline\nline\n");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "deleted, --skip-empty-files, late",
+    "deleted, --gzip, late",
+    "deleted, --work-dir=WORK, late",
+    "truncated, --skip-empty-files, late",
+    "truncated, --gzip, late",
+    "edited, --skip-empty-files, early late",
+    "edited, --work-dir=WORK, early late"
+  })
+  void laterMessagesAreInAFileIfTheOpenOneIs(String change, String option, String expected)
+      throws Exception {
+    Path complete = directory.resolve("complete");
+    Path work = option.contains("WORK") ? directory.resolve("work") : complete;
+    FileOutput output =
+        NumberedInput.with(
+            new FileOutput(),
+            "--output-dir=" + complete,
+            "--filename-format=log<REV>",
+            option.replace("WORK", work.toString()));
+    output.open();
+    write(output, "early");
+    Path open = work.resolve(work.toFile().list()[0]);
+    switch (change) {
+      case "deleted" -> Files.delete(open);
+      case "truncated" -> Files.write(open, new byte[0]);
+      default -> Files.move(Files.writeString(file, "early"), open, StandardCopyOption.ATOMIC_MOVE);
+    }
+    write(output, "late");
+    output.close();
+
+    assertThat(linesIn(complete)).containsExactly(expected.split(" ", -1));
+  }
+
+  private static List<String> linesIn(Path complete) throws Exception {
+    List<String> lines = new ArrayList<>();
+    for (Path each : FileStatus.list(complete)) {
+      boolean isPacked = each.toString().endsWith(".gz") && Files.size(each) > 0;
+      try (InputStream raw = Files.newInputStream(each);
+          InputStream in = isPacked ? new GZIPInputStream(raw) : raw) {
+        lines.addAll(new String(in.readAllBytes(), UTF_8).lines().toList());
+      }
+    }
+    return lines;
+  }
+
+  private static void write(FileOutput output, String body) {
+    assertThat(output.write(List.of(NumberedInput.item(0, body, Receipt.NONE))))
+        .succeedsWithin(Duration.ofSeconds(30))
+        .isEqualTo(List.of());
   }
 }

@@ -1,5 +1,8 @@
 package io.herald.tools.sink;
 
+import java.nio.file.StandardCopyOption;
+import org.junit.jupiter.params.provider.ValueSource;
+import java.time.Duration;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -128,7 +131,7 @@ class TarOutputTest {
 
   private static List<String> bodies(Path path, Compression compression) throws IOException {
     List<String> bodies = new ArrayList<>();
-    try (TarArchiveInputStream tar = TarArchive.read(path, compression)) {
+    try (TarArchiveInputStream tar = TarArchive.read(Files.newInputStream(path), compression)) {
       while (tar.getNextEntry() != null) {
         bodies.add(new String(tar.readAllBytes(), UTF_8));
       }
@@ -159,7 +162,7 @@ class TarOutputTest {
   void entriesAreNamedAndDatedAsTheMessages() throws Exception {
     TarOutput output = NumberedInput.with(new TarOutput(), "--output-dir=" + directory);
     new NumberedInput(1, i -> "hello").moveTo(output);
-    try (TarArchiveInputStream tar = TarArchive.read(files().get(0), Compression.NONE)) {
+    try (TarArchiveInputStream tar = TarArchive.read(Files.newInputStream(files().get(0)), Compression.NONE)) {
       TarArchiveEntry entry = tar.getNextEntry();
       assertThat(entry.getName()).isEqualTo("orders/1766181662000000000-0000000000000000");
       assertThat(entry.getLastModifiedTime().toInstant()).hasToString("2025-12-19T22:01:02Z");
@@ -178,6 +181,54 @@ class TarOutputTest {
         .moveTo(NumberedInput.with(new TarOutput(), "--output-dir=" + directory));
     assertThat(files()).containsExactly(directory.resolve("old.tar.gz"));
     assertThat(bodies(files().get(0), Compression.GZIP)).hasSize(10);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"deleted", "replaced", "truncated"})
+  void laterMessagesGoToANewArchiveIfTheOpenOneIs(String change) throws Exception {
+    TarOutput output = NumberedInput.with(new TarOutput(), "--output-dir=" + directory);
+    output.open();
+    write(output, "early");
+    Path part = files().get(0);
+    switch (change) {
+      case "deleted" -> Files.delete(part);
+      case "truncated" -> Files.write(part, new byte[0]);
+      default ->
+          Files.move(
+              Files.copy(part, directory.resolve("copy")), part, StandardCopyOption.ATOMIC_MOVE);
+    }
+    write(output, "late");
+    output.close();
+
+    List<String> all = new ArrayList<>();
+    for (Path each : files()) {
+      assertThat(each.toString()).endsWith(".tar");
+      all.addAll(bodies(each, Compression.NONE));
+    }
+    assertThat(all).isEqualTo(change.equals("replaced") ? List.of("early", "late") : List.of("late"));
+  }
+
+  @Test
+  void aPipeThatStartsInTheSameProcessLeavesAnOpenArchiveLocked() throws Exception {
+    TarOutput first = NumberedInput.with(new TarOutput(), "--output-dir=" + directory);
+    first.open();
+    write(first, "early");
+    Path part = files().get(0);
+
+    TarOutput second = NumberedInput.with(new TarOutput(), "--output-dir=" + directory);
+    second.open();
+    second.close();
+
+    assertThat(files()).containsExactly(part);
+    assertThat(LockProbe.isLocked(part)).isTrue();
+    first.close();
+    assertThat(LockProbe.isLocked(files().get(0))).isFalse();
+  }
+
+  private static void write(TarOutput output, String body) {
+    assertThat(output.write(List.of(NumberedInput.item(0, body, Receipt.NONE))))
+        .succeedsWithin(Duration.ofSeconds(30))
+        .isEqualTo(List.of());
   }
 
   private List<Path> files() throws IOException {
