@@ -467,6 +467,7 @@ class EveryPortAccessTest {
         NsqConnection demoted = subscribed(node, "demoted");
         NsqConnection kept = subscribed(node, "kept");
         NsqConnection publisher = open(node);
+        NsqConnection idle = open(node);
         Socket slow = new Socket(node.http().host(), node.http().port())) {
       String head =
           "POST /pub?topic=published HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\nContent-Length: 200001\r\n\r\n%s";
@@ -474,6 +475,7 @@ class EveryPortAccessTest {
           .write(head.formatted(TOKENS.get("revoked"), "x".repeat(200_000)).getBytes(UTF_8));
       publisher.auth(TOKENS.get("narrowed"));
       publisher.pub("published", "before");
+      idle.auth(TOKENS.get("revoked"));
       String receive = "POST /channel/receive?topic=live&channel=polled&wait=50s";
       var revokedPoll = sendAsync(node.http(), "revoked", receive);
       var narrowedPoll = sendAsync(node.http(), "narrowed", receive);
@@ -494,9 +496,9 @@ class EveryPortAccessTest {
       callers.add(caller("demoted", "consume"));
       Files.write(FILES.get(0), callers);
 
-      assertThat(revoked.reply().text()).startsWith("E_AUTH_FAILED ").contains("revoked");
-      assertThat(narrowed.reply().text()).startsWith("E_UNAUTHORIZED ");
-      assertThat(demoted.reply().text()).startsWith("E_UNAUTHORIZED ").contains("dead letters");
+      for (NsqConnection closed : List.of(revoked, narrowed, demoted, idle)) {
+        assertThatThrownBy(closed::reply).isInstanceOf(EOFException.class); // without an error
+      }
       assertThat(revokedPoll.get().statusCode()).isEqualTo(401);
       assertThat(narrowedPoll.get().statusCode()).isEqualTo(403);
       slow.getOutputStream().write('x');

@@ -76,11 +76,14 @@ class PendingConnectionsTest {
     NsqConnection known = identified();
     known.auth(TOKEN);
     Socket knownHttp = http(TOKEN, 200);
+    NsqConnection oldest = identified();
     for (int i = 0; i < 2 * LIMIT; i++) {
       identified();
       http("wrong", 401);
     }
 
+    assertThatThrownBy(oldest::reply, "an idle client gets no error")
+        .isInstanceOfAny(EOFException.class, SocketException.class);
     identified().auth(TOKEN);
     http(TOKEN, 200);
     known.pub("t", "x");

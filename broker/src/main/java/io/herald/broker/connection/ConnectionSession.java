@@ -745,7 +745,9 @@ final class ConnectionSession {
       reservePartitions(partitions);
       return true;
     } catch (ProtocolException shortage) {
-      if (closing == Closing.NOT_YET) {
+      if (!isSubscribing()) {
+        disconnect(shortage);
+      } else if (closing == Closing.NOT_YET) {
         reject(shortage);
       }
       close(Closing.NOW);
@@ -944,9 +946,7 @@ final class ConnectionSession {
         subscription.stop();
         sendSettlements();
       }
-      if (closing == Closing.NOT_YET) {
-        reject(revoked);
-      }
+      disconnect(revoked);
     }
   }
 
@@ -963,6 +963,19 @@ final class ConnectionSession {
     }
   }
 
+  /**
+   * Closes the connection for a reason that is not the result of a command. Like nsqd, it sends no
+   * error then: clients match each frame to a command, and go-nsq panics if there is none.
+   */
+  private void disconnect(ProtocolException reason) {
+    if (closing == Closing.NOT_YET) {
+      rejected(reasonOf(reason), reason.getMessage());
+      close(Closing.AFTER_REPLIES);
+      sendReplies();
+    }
+  }
+
+  /** Responds to the current command with an error, and closes the connection. */
   private void reject(ProtocolException violation) {
     if (!violation.isHarmless()) {
       rejected(reasonOf(violation), violation.getMessage());

@@ -1,5 +1,6 @@
 package io.herald.broker.connection;
 
+import io.netty.util.AttributeKey;
 import akka.actor.Terminated;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.Adapter;
@@ -59,6 +60,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
   private static final String TURN = "turn";
   private static final String UNREAD = "unread";
   private static final String WATCH = "watch";
+
+  /** Present on a socket that is still pending after its first command. */
+  static final AttributeKey<Boolean> PAST_FIRST_COMMAND = AttributeKey.valueOf("pastFirstCommand");
 
   /** Limits for the socket's output buffer. */
   static final WriteBufferWaterMark WATER_MARKS = new WriteBufferWaterMark(64 << 10, 256 << 10);
@@ -489,6 +493,9 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         }
       } finally {
         chunk.release();
+      }
+      if (slot.isPending() && session.hasReceivedCommand()) {
+        socket.attr(PAST_FIRST_COMMAND).set(true);
       }
       proceed();
     }

@@ -160,7 +160,7 @@ public final class TcpListener {
             "",
             NetUtil.toSocketAddressString(Listening.peer(socket)),
             "closed to make room, because it had not authenticated or sent a command");
-    reject(socket, reason);
+    socket.eventLoop().execute(() -> closeEvicted(socket, reason));
     SslHandler tls = socket.pipeline().get(SslHandler.class);
     boolean canWrite = tls == null || tls.handshakeFuture().isDone();
     Future<?> abort =
@@ -168,6 +168,18 @@ public final class TcpListener {
             .eventLoop()
             .schedule(() -> Listening.abort(socket), canWrite ? EVICTION_MILLIS : 0, MILLISECONDS);
     socket.closeFuture().addListener(closed -> abort.cancel(false));
+  }
+
+  /**
+   * A client takes an error for the response to its first command. After that, it may be idle, and
+   * an error would match none of its commands.
+   */
+  private static void closeEvicted(Channel socket, Reason reason) {
+    if (socket.hasAttr(ConnectionStage.PAST_FIRST_COMMAND)) {
+      var unused = socket.close();
+    } else {
+      reject(socket, reason);
+    }
   }
 
   @SuppressWarnings("FutureReturnValueIgnored") // the socket is closed even if the write fails

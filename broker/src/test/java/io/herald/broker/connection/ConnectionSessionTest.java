@@ -1,5 +1,7 @@
 package io.herald.broker.connection;
 
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
 import static io.herald.broker.connection.SessionFixture.pub;
 import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -93,6 +95,19 @@ class ConnectionSessionTest {
     assertThat(client.session.isClosing()).isFalse();
     client.session.received(new TopicExpanded(new TopicName("orders"), HUGE));
     assertThat(client.frames()).last().asString().startsWith("E_SUB_FAILED");
+    assertThat(client.session.isClosing()).isTrue();
+    client.session.ended();
+    client.session.release();
+  }
+
+  @Test
+  void aSubscribedConsumerIsDisconnectedWithoutAnError() {
+    SessionFixture client = beginningWith("  V2");
+    client.send("SUB orders ch\n");
+    client.session.received(
+        new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref()));
+    client.session.received(new TopicExpanded(new TopicName("orders"), HUGE));
+    assertThat(client.frames()).containsExactly("OK");
     assertThat(client.session.isClosing()).isTrue();
     client.session.ended();
     client.session.release();
