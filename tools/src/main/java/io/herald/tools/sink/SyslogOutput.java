@@ -7,7 +7,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
-import io.herald.common.net.Dialer;
 import io.herald.common.text.JsonPath;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.BlockingOutput;
@@ -18,11 +17,9 @@ import io.herald.tools.source.SyslogMessage;
 import io.herald.tools.step.JsonBody;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetSocketAddress;
-import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -30,7 +27,6 @@ import java.time.Duration;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -39,23 +35,21 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
 /**
- * Sends messages to a syslog server. Syslog has no acknowledgments, so a server that crashes loses
- * whatever it has received but not yet read. The most recent messages are therefore resent after a
- * broken connection.
+ * Sends messages to a syslog server. Syslog has no acknowledgments, so {@link SyslogStream} infers
+ * them from the connection. A message above the size limit is rejected: a server would cut it, store
+ * its end as another record, or close the connection.
  */
 @Command(name = "syslog", description = "Send messages to a syslog server over UDP, TCP or TLS.")
 public final class SyslogOutput extends BlockingOutput {
-  private static final Logger LOG = LoggerFactory.getLogger(SyslogOutput.class);
   private static final int DATAGRAM_MAX = 65_507;
-  private static final int REMEMBERED_BYTES = 64 << 20;
-  private static final int CONNECT_MILLIS = 5_000;
-  private static final int LAST_TRIES = 5;
+
+  /** Every server accepts messages of this size (RFC 3164, section 4.1). */
+  private static final int SAFE_BYTES = 1_024;
+
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   private static final String UNKNOWN = "-";
 
@@ -112,7 +106,7 @@ public final class SyslogOutput extends BlockingOutput {
   @Option(
       names = "--tls-key",
       paramLabel = "FILE",
-      description = "Private key of --tls-cert, in PEM (PKCS#8).")
+      description = "Private key of --tls-cert, in PEM.")
   private Path key;
 
   @Option(
@@ -172,18 +166,25 @@ public final class SyslogOutput extends BlockingOutput {
       })
   private Duration resend;
 
-  private final ArrayDeque<Sent> sent =
-      new ArrayDeque<>(); // retained for resending if the connection breaks
-  private long sentBytes;
-  private boolean isLost; // the connection broke; resend "sent" after reconnecting
+  @Option(
+      names = "--max-size",
+      paramLabel = "BYTES",
+      defaultValue = "8096",
+      description = {
+        "Reject messages that exceed this size with their syslog header (default: ${DEFAULT-VALUE},"
+            + " the default limit of rsyslog; that of syslog-ng is 64KiB)."
+      })
+  private int sizeMax;
+
   private Priority facilities;
   private Priority severities;
   private DatagramSocket datagrams;
-  private Socket connection;
-  private volatile Socket plain; // the socket underneath TLS
-  private volatile boolean isAbandoned;
+  private volatile SyslogStream stream; // null until opened, and with --udp
+  private int acceptedBytes = SAFE_BYTES; // the longest message that the server has accepted
+  private int refusedBytes = Integer.MAX_VALUE; // the shortest one that it has refused
 
-  private record Sent(byte[] frames, long nanos) {}
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Message(Item item, byte[] bytes) {}
 
   @Override
   public List<CertificateExpiry> certificates() throws IOException {
@@ -200,6 +201,7 @@ public final class SyslogOutput extends BlockingOutput {
         "--tls-root-ca-file, --tls-cert and --tls-key need --tls=HOST:PORT");
     require(
         (certificate == null) == (key == null), "--tls-cert and --tls-key must be given together");
+    require(sizeMax > 0, "--max-size must be positive");
     facilities = new Priority("facility", SyslogMessage.FACILITIES, facility, facilityField);
     severities = new Priority("severity", SEVERITIES, severity, severityField);
     if (tls != null) {
@@ -210,139 +212,128 @@ public final class SyslogOutput extends BlockingOutput {
   @Override
   public void open() throws IOException {
     check();
-    datagrams = udp == null ? null : new DatagramSocket();
-    every(CHECK_INTERVAL, this::keepConnected);
-  }
-
-  /** Resends what a dead server has not read, even if no further messages arrive. */
-  private void keepConnected() {
-    try {
-      if (isLost || connection != null) {
-        connected();
-      }
-    } catch (IOException e) {
-      LOG.debug("{} is still unreachable", this, e);
+    if (udp != null) {
+      datagrams = new DatagramSocket();
+      datagrams.setSoTimeout(1);
+    } else {
+      stream =
+          tls == null
+              ? new SyslogStream(tcp, (plain, server) -> plain, resend)
+              : new SyslogStream(
+                  tls, (plain, server) -> TlsFiles.encrypt(plain, server, tlsSettings()), resend);
+      every(CHECK_INTERVAL, stream::check);
     }
   }
 
   @Override
   protected List<Failure> store(List<Item> items) throws IOException {
-    return udp == null ? stream(items) : sendDatagrams(items);
-  }
-
-  private List<Failure> sendDatagrams(List<Item> items) throws IOException {
-    InetSocketAddress server = udp.toConnect();
     List<Failure> failures = new ArrayList<>();
+    List<Message> messages = new ArrayList<>(items.size());
     for (Item item : items) {
-      byte[] message = message(item);
-      if (message.length > DATAGRAM_MAX) {
-        failures.add(
-            new Failure(item, message.length + " bytes do not fit into a datagram", Fault.MESSAGE));
-      } else {
-        datagrams.send(new DatagramPacket(message, message.length, server));
-      }
+      Message message = new Message(item, message(item));
+      Optional<Failure> tooLong = tooLong(message);
+      tooLong.ifPresentOrElse(failures::add, () -> messages.add(message));
+    }
+    if (udp != null) {
+      sendDatagrams(messages);
+    } else {
+      failures.addAll(sendFrames(messages));
     }
     return failures;
   }
 
-  private List<Failure> stream(List<Item> items) throws IOException {
-    ByteArrayOutputStream frames = new ByteArrayOutputStream();
-    for (Item item : items) {
-      byte[] message = message(item);
-      frames.write((message.length + " ").getBytes(US_ASCII));
-      frames.write(message);
+  private Optional<Failure> tooLong(Message message) {
+    int length = message.bytes().length;
+    String limit;
+    if (length > sizeMax) {
+      limit = "which exceeds --max-size=" + sizeMax;
+    } else if (udp != null && length > DATAGRAM_MAX) {
+      limit = "which do not fit into a datagram";
+    } else if (length >= refusedBytes) {
+      limit = "and the server closes the connection at " + refusedBytes + "; lower --max-size";
+    } else {
+      return Optional.empty();
     }
-    byte[] bytes = frames.toByteArray();
-    long start = System.nanoTime();
-    try {
-      OutputStream out = connected().getOutputStream();
-      out.write(bytes);
-      out.flush();
-    } catch (IOException e) {
-      disconnect(start);
-      throw isAbandoned ? new IOException("the server has stopped reading", e) : e;
-    }
-    remember(bytes);
-    return List.of();
+    String reason = "it has " + length + " bytes with its syslog header, " + limit;
+    return Optional.of(new Failure(message.item(), reason, Fault.MESSAGE));
   }
 
-  /** Closes the underlying socket, because closing TLS would wait for the blocked write. */
+  /** Only a connected socket learns that nothing listens on the server's port. */
+  private void sendDatagrams(List<Message> messages) throws IOException {
+    InetSocketAddress server = udp.toConnect();
+    if (!server.equals(datagrams.getRemoteSocketAddress())) {
+      datagrams.disconnect();
+      datagrams.connect(server);
+    }
+    for (Message message : messages) {
+      datagrams.send(new DatagramPacket(message.bytes(), message.bytes().length));
+    }
+    try {
+      datagrams.receive(new DatagramPacket(new byte[1], 1));
+    } catch (SocketTimeoutException expected) {
+      // No ICMP error has arrived.
+    }
+  }
+
+  /** Returns the messages that turn out to be too long for the server. */
+  private List<Failure> sendFrames(List<Message> messages) throws IOException {
+    int longest = messages.stream().mapToInt(each -> each.bytes().length).max().orElse(0);
+    if (longest <= acceptedBytes) {
+      send(messages);
+      return List.of();
+    }
+    if (stream.tryOut(frames(messages))) {
+      acceptedBytes = longest;
+      return List.of();
+    }
+    List<Failure> failures = new ArrayList<>();
+    int from = 0;
+    for (int i = 0; i < messages.size(); i++) {
+      if (messages.get(i).bytes().length > acceptedBytes) {
+        send(messages.subList(from, i));
+        if (messages.get(i).bytes().length < refusedBytes) {
+          sendAlone(messages.get(i));
+        }
+        tooLong(messages.get(i)).ifPresent(failures::add);
+        from = i + 1;
+      }
+    }
+    send(messages.subList(from, messages.size()));
+    return failures;
+  }
+
+  private void send(List<Message> messages) throws IOException {
+    if (!messages.isEmpty()) {
+      stream.send(frames(messages));
+    }
+  }
+
+  /** Learns whether the server accepts this length. One closed connection may be a coincidence. */
+  private void sendAlone(Message message) throws IOException {
+    for (int tries = 0; tries < 2; tries++) {
+      stream.awaitStable();
+      if (stream.tryOut(frames(List.of(message)))) {
+        acceptedBytes = message.bytes().length;
+        return;
+      }
+    }
+    stream.awaitStable();
+    refusedBytes = message.bytes().length;
+  }
+
+  private static byte[] frames(List<Message> messages) {
+    ByteArrayOutputStream frames = new ByteArrayOutputStream();
+    for (Message message : messages) {
+      frames.writeBytes((message.bytes().length + " ").getBytes(US_ASCII));
+      frames.writeBytes(message.bytes());
+    }
+    return frames.toByteArray();
+  }
+
   @Override
   public void abandon() {
-    isAbandoned = true;
-    try (Socket open = plain) {
-      LOG.debug("abandoning the connection to {}: {}", this, open);
-    } catch (IOException e) {
-      LOG.debug("already closed: {}", e.toString());
-    }
-  }
-
-  private void remember(byte[] frames) {
-    sent.add(new Sent(frames, System.nanoTime()));
-    sentBytes += frames.length;
-    forgetOld(System.nanoTime());
-  }
-
-  private void forgetOld(long now) {
-    long oldest = now - resend.toNanos();
-    while (!sent.isEmpty()
-        && (sent.element().nanos() - oldest < 0 || sentBytes > REMEMBERED_BYTES)) {
-      sentBytes -= sent.remove().frames().length;
-    }
-  }
-
-  private Socket connected() throws IOException {
-    if (connection != null && isClosedByServer()) {
-      disconnect(System.nanoTime());
-    }
-    if (connection == null) {
-      connection = connect();
-      try {
-        for (Sent each : sent) {
-          connection.getOutputStream().write(each.frames());
-        }
-      } catch (IOException e) {
-        disconnect(System.nanoTime());
-        throw e;
-      }
-      isLost = false;
-    }
-    return connection;
-  }
-
-  /**
-   * Check before writing: the first write to a closed connection succeeds, but the data is lost.
-   */
-  private boolean isClosedByServer() {
-    try {
-      return connection.getInputStream().read() < 0; // servers never send anything
-    } catch (SocketTimeoutException e) {
-      return false;
-    } catch (IOException e) {
-      return true;
-    }
-  }
-
-  private Socket connect() throws IOException {
-    InetSocketAddress server = (tls == null ? tcp : tls).toConnect();
-    Dialer.connect(server.getHostString(), server.getPort(), CONNECT_MILLIS, this::adopt);
-    try {
-      plain.setTcpNoDelay(true);
-      plain.setSoTimeout(CONNECT_MILLIS); // for the handshake
-      Socket socket = tls == null ? plain : TlsFiles.encrypt(plain, server, tlsSettings());
-      socket.setSoTimeout(1); // keeps the check for a closed connection fast
-      return socket;
-    } catch (IOException e) {
-      plain.close();
-      throw e;
-    }
-  }
-
-  /** Keeps a new socket where {@link #abandon} finds it. */
-  private void adopt(Socket socket) throws IOException {
-    plain = socket;
-    if (isAbandoned) {
-      throw new IOException("the server has stopped reading");
+    if (stream != null) {
+      stream.abandon();
     }
   }
 
@@ -354,19 +345,6 @@ public final class SyslogOutput extends BlockingOutput {
         .with(ClientSettings.TLS_KEY, Optional.ofNullable(key));
   }
 
-  /** Drops the connection and forgets messages sent more than --resend before {@code lastWell}. */
-  private void disconnect(long lastWell) throws IOException {
-    if (connection != null) {
-      if (!isLost) {
-        forgetOld(lastWell); // the rest is retained until the next connection
-        isLost = !sent.isEmpty();
-      }
-      Socket broken = connection;
-      connection = null;
-      broken.close();
-    }
-  }
-
   private byte[] message(Item item) {
     ObjectNode object = facilityField == null && severityField == null ? null : JsonBody.find(item);
     int priority = 8 * facilities.of(object) + severities.of(object);
@@ -374,7 +352,7 @@ public final class SyslogOutput extends BlockingOutput {
     String head =
         format == Format.RFC3164
             ? "<%d>%s %s %s: "
-                .formatted(priority, RFC3164_TIME.format(item.at()), word(host, 255), program)
+                .formatted(priority, RFC3164_TIME.format(item.at()), word(host, 255), word(program, 255))
             : "<%d>1 %s %s %s - %s - "
                 .formatted(
                     priority,
@@ -402,20 +380,8 @@ public final class SyslogOutput extends BlockingOutput {
     if (datagrams != null) {
       datagrams.close();
     }
-    for (int left = LAST_TRIES; isLost || connection != null; left--) {
-      try (Socket last = connected()) {
-        last.setSoTimeout(CONNECT_MILLIS);
-        last.shutdownOutput();
-        last.getInputStream().read(); // the server closes its side when it has read everything
-        return;
-      } catch (SocketTimeoutException e) {
-        return; // the server did not close its side
-      } catch (IOException e) {
-        disconnect(System.nanoTime());
-        if (left == 0) {
-          throw e;
-        }
-      }
+    if (stream != null) {
+      stream.close();
     }
   }
 

@@ -1,5 +1,10 @@
 package io.herald.tools.sink;
 
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import io.herald.testkit.FreePort;
+import java.net.PortUnreachableException;
+import io.herald.tools.pipe.Item;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -104,7 +109,7 @@ class SyslogOutputTest {
   void aServerThatStopsReadingIsAbandonedWhenThePipeCloses() throws Exception {
     try (ServerSocket server = local()) {
       SyslogOutput output =
-          NumberedInput.with(new SyslogOutput(), "--tcp=127.0.0.1:" + server.getLocalPort());
+          NumberedInput.with(new SyslogOutput(), "--tcp=127.0.0.1:" + server.getLocalPort(), "--max-size=100000000");
       output.open();
       CompletableFuture<?> written =
           output
@@ -119,6 +124,42 @@ class SyslogOutputTest {
         output.close();
       }
     }
+  }
+
+  /** As a load balancer without backends does, with or without reading first. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aConnectionThatIsClosedAtOnceStoresNothing(boolean reads) throws Exception {
+    try (ServerSocket server = local()) {
+      SyslogOutput output =
+          NumberedInput.with(new SyslogOutput(), "--tcp=127.0.0.1:" + server.getLocalPort());
+      output.open();
+      CompletableFuture<?> written = write(output, "hello");
+      try (Socket client = server.accept()) {
+        if (reads) {
+          client.getInputStream().readNBytes(Server.length(client.getInputStream()));
+        }
+      }
+      assertThatThrownBy(() -> written.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+          .hasCauseInstanceOf(IOException.class);
+      output.close();
+    }
+  }
+
+  @Test
+  void aDatagramToAClosedPortIsNotStored() throws Exception {
+    SyslogOutput output =
+        NumberedInput.with(
+            new SyslogOutput(), "--udp=127.0.0.1:" + FreePort.onLoopback().getPort());
+    output.open();
+    assertThatThrownBy(write(output, "hello")::join)
+        .hasCauseInstanceOf(PortUnreachableException.class);
+    output.close();
+  }
+
+  private static CompletableFuture<?> write(SyslogOutput output, String body) {
+    Item item = NumberedInput.item(1, body, Receipt.NONE);
+    return output.write(List.of(item)).toCompletableFuture();
   }
 
   private static String body(String message) {
