@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Pipes between three sites never return a message to a site that it has passed through. */
+/** Pipes between three sites stop loops, and keep the last copy of a message. */
 @Tag("long")
 final class PipeLoopTest {
   @TempDir private static Path directory;
@@ -32,6 +32,7 @@ final class PipeLoopTest {
   private static ActorSystem system;
 
   private final List<Pipe> pipes = new ArrayList<>();
+  private List<String> options = List.of(); // of the next pipes
 
   @BeforeAll
   static void startSites() throws Exception {
@@ -65,7 +66,9 @@ final class PipeLoopTest {
     TopicOutput output = new TopicOutput();
     PartOptions.commandLine(output)
         .parseArgs(
-            Stream.concat(Stream.of(to).map(PipeLoopTest::address), Stream.of(copy))
+            Stream.concat(
+                    Stream.of(to).map(PipeLoopTest::address),
+                    Stream.concat(options.stream(), Stream.of(copy)))
                 .toArray(String[]::new));
     Pipe pipe = Pipe.start(system, input, List.of(), output);
     pipes.add(pipe);
@@ -77,17 +80,23 @@ final class PipeLoopTest {
   }
 
   private static void expect(Pipe pipe, long stored, long skipped) {
+    expect(pipe, stored, skipped, 0);
+  }
+
+  private static void expect(Pipe pipe, long stored, long skipped, long rejected) {
     Await.until(
         "the pipe has handled the messages",
         NodeUnderTest.TIMEOUT,
         pipe::stats,
-        now -> now.stored() + now.skipped() + now.rejected() >= stored + skipped);
+        now -> now.stored() + now.skipped() + now.rejected() >= stored + skipped + rejected);
     Pipe.Stats stats = pipe.stats();
-    assertThat(List.of(stats.stored(), stats.skipped())).containsExactly(stored, skipped);
+    assertThat(List.of(stats.stored(), stats.skipped(), stats.rejected()))
+        .containsExactly(stored, skipped, rejected);
   }
 
   @Test
   void aRingOfRenamedTopicsEndsEvenIfTheHeadersAreAtTheirLimit() throws Exception {
+    options = List.of("--returning=skip");
     Pipe first = pipe(a, "ring-a", "ring-b", b);
     Pipe second = pipe(b, "ring-b", "ring-c", c);
     Pipe last = pipe(c, "ring-c", "ring-a", a);
@@ -117,7 +126,28 @@ final class PipeLoopTest {
 
     a.restart();
 
-    expect(pipe(b, "back", "forth", a), 0, 1);
+    Pipe back = pipe(b, "back", "forth", a);
+    expect(back, 0, 0, 1);
+    Await.until(
+        "the last copy is a dead letter",
+        () ->
+            b.get("/stats?format=json&topic=back.forth.dead").at("/topics/0/message_count").asInt()
+                == 1);
+  }
+
+  @Test
+  void aBacklogReturnsToAnotherTopicByDefaultAndToTheSameOnRequest() throws Exception {
+    b.post("/topic/create?topic=away");
+    b.post("/channel/create?topic=away&channel=returned");
+    b.post("/channel/create?topic=away&channel=home");
+    Pipe forth = pipe(a, "home", "away", b);
+    a.publish("home", "moved");
+    expect(forth, 1, 0);
+    closePipes();
+
+    expect(pipe(b, "away", "returned", a), 1, 0);
+    options = List.of("--returning=copy");
+    expect(pipe(b, "away", "home", a), 1, 0);
   }
 
   @Test
@@ -137,6 +167,7 @@ final class PipeLoopTest {
 
   @Test
   void allIndependentNodesOfADestinationCountAsOneSite() throws Exception {
+    options = List.of("--returning=skip");
     Pipe back = pipe(c, "hub", "edge", a, b);
     pipe(a, "edge", "hub", c);
     pipe(b, "edge", "hub", c);

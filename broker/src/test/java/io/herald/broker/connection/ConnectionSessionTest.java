@@ -1,13 +1,13 @@
 package io.herald.broker.connection;
 
-import io.herald.broker.api.ChannelProtocol;
-import io.herald.broker.api.ConnectionMessage.Subscribed;
 import static io.herald.broker.connection.SessionFixture.pub;
 import static io.herald.broker.connection.SessionFixture.withBody;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import ch.qos.logback.classic.Level;
+import io.herald.broker.api.ChannelProtocol;
+import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.api.ConnectionMessage.TopicExpanded;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.cluster.node.Rejections;

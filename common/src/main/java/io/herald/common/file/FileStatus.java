@@ -38,8 +38,8 @@ public final class FileStatus {
   }
 
   /**
-   * A value that tells a file from its replacement under the same name, or empty if there is no such
-   * file. Where the file system has no inodes, it is the path.
+   * A value that tells a file from its replacement under the same name, or empty if there is no
+   * such file. Where the file system has no inodes, it is the path.
    */
   public static Optional<Object> identity(Path path) throws IOException {
     return of(path)

@@ -19,6 +19,11 @@ public interface Receipt {
     return "";
   }
 
+  /** The topic that delivered the item, even if a step has renamed it; empty if none did. */
+  default String sourceTopic() {
+    return "";
+  }
+
   /** The output has stored or skipped the item, or a step has dropped it. */
   default void stored() {}
 

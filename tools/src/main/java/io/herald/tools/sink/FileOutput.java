@@ -1,14 +1,11 @@
 package io.herald.tools.sink;
 
-import java.util.Optional;
-import java.nio.file.FileSystemException;
-import java.nio.ByteBuffer;
-import io.herald.common.file.LockedFile;
 import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
+import io.herald.common.file.LockedFile;
 import io.herald.common.file.PrivateFiles;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Fault;
@@ -17,9 +14,11 @@ import io.herald.tools.pipe.Output.Reopening;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
+import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -31,6 +30,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.zip.GZIPOutputStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,8 +39,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Writes one line per message, like nsq_to_file. A message is durable once its file is fsynced;
- * each fsync covers all messages that arrived during the previous one. If a file is deleted,
- * moved or replaced, the next messages go to a new one.
+ * each fsync covers all messages that arrived during the previous one. If a file is deleted, moved
+ * or replaced, the next messages go to a new one.
  *
  * <pre>
  *   work-dir/orders.host-000001.2026-12-19_22.log.gz ──rotated──► output-dir/…
@@ -417,8 +417,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     }
 
     /**
-     * Removes a partial message left by a killed pipe; the message will be redelivered. If an editor
-     * has saved the file without its last line feed, that line is a whole message.
+     * Removes a partial message left by a killed pipe; the message will be redelivered. If an
+     * editor has saved the file without its last line feed, that line is a whole message.
      */
     private void repairLastLine() throws IOException {
       long size = channel.size();

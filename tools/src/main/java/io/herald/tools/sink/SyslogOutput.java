@@ -40,8 +40,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Sends messages to a syslog server. Syslog has no acknowledgments, so {@link SyslogStream} infers
- * them from the connection. A message above the size limit is rejected: a server would cut it, store
- * its end as another record, or close the connection.
+ * them from the connection. A message above the size limit is rejected: a server would cut it,
+ * store its end as another record, or close the connection.
  */
 @Command(name = "syslog", description = "Send messages to a syslog server over UDP, TCP or TLS.")
 public final class SyslogOutput extends BlockingOutput {
@@ -352,7 +352,8 @@ public final class SyslogOutput extends BlockingOutput {
     String head =
         format == Format.RFC3164
             ? "<%d>%s %s %s: "
-                .formatted(priority, RFC3164_TIME.format(item.at()), word(host, 255), word(program, 255))
+                .formatted(
+                    priority, RFC3164_TIME.format(item.at()), word(host, 255), word(program, 255))
             : "<%d>1 %s %s %s - %s - "
                 .formatted(
                     priority,

@@ -1,11 +1,8 @@
 package io.herald.tools.sink;
 
-import java.util.Optional;
-import java.nio.file.FileAlreadyExistsException;
-import java.nio.channels.Channels;
-import io.herald.common.file.LockedFile;
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdInputStream;
+import io.herald.common.file.LockedFile;
 import io.herald.tools.pipe.Item;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -14,7 +11,9 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -22,6 +21,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.zip.GZIPOutputStream;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
@@ -242,7 +242,8 @@ final class TarArchive implements AutoCloseable {
   }
 
   /** Copies the readable entries, and returns whether only a torn end is left out. */
-  private static boolean copyWhole(LockedFile from, Path to, Compression compression) throws IOException {
+  private static boolean copyWhole(LockedFile from, Path to, Compression compression)
+      throws IOException {
     try (TarArchive copy = create(to, compression);
         WatchedInput file = new WatchedInput(from)) {
       List<Entry> entries = new ArrayList<>();
@@ -298,8 +299,7 @@ final class TarArchive implements AutoCloseable {
   }
 
   /** Reads an archive, even if it is incomplete. */
-  static TarArchiveInputStream read(InputStream file, Compression compression)
-      throws IOException {
+  static TarArchiveInputStream read(InputStream file, Compression compression) throws IOException {
     return new TarArchiveInputStream(compression.unpack(new BufferedInputStream(file)));
   }
 }

@@ -1,6 +1,5 @@
 package io.herald.tools.sink;
 
-import java.nio.file.NoSuchFileException;
 import io.herald.client.ClientSettings;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
@@ -12,6 +11,7 @@ import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneId;

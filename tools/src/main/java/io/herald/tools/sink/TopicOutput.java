@@ -26,17 +26,13 @@ import io.herald.tools.source.CompressionOption;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -44,11 +40,10 @@ import picocli.CommandLine.Parameters;
 
 /**
  * Publishes to another site, or to other topics of the same one. A message that leaves a site gets
- * that site's ID in a header, and a pipe never publishes it to a site that the header lists.
+ * that site and its topic in a header, so that a pipe can tell when it is about to loop.
  */
 @Command(name = "topic", description = "Publish messages to other brokers or topics.")
 public final class TopicOutput implements Output, ServerOptions.User, PartOptions.Extended {
-  private static final Logger LOG = LoggerFactory.getLogger(TopicOutput.class);
 
   /**
    * Batches are pipelined while earlier ones await their OK, unless they share a key. They are few
@@ -74,6 +69,20 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
           .with(MAX_PENDING_BYTES, Integer.MAX_VALUE)
           .with(MAX_BATCH_BYTES, COMMAND_BYTES);
 
+  /**
+   * The header cannot tell a message that was copied, and that its first site still has, from one
+   * that was moved. Only the user knows that skipping it loses nothing.
+   */
+  private enum Returning {
+    REJECT,
+    SKIP,
+    COPY
+  }
+
+  private static final String RETURNING =
+      "it would return to a topic that it has left; pass --returning=skip to copy in both"
+          + " directions, or --returning=copy to move a backlog back";
+
   private static final class PipeOptions {
     @Mixin private final CompressionOption compression = new CompressionOption();
 
@@ -83,6 +92,16 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
             "Let the destination assign the timestamps. By default, messages from a topic keep"
                 + " theirs if the destination is Herald.")
     private boolean hasNewTimestamps;
+
+    @Option(
+        names = "--returning",
+        paramLabel = "reject|skip|copy",
+        description = {
+          "What to do with a message that has come from the destination. reject: dead-letter it if"
+              + " it would return to the same topic (default).",
+          "skip: finish it, for pipes in both directions. copy: publish it, to move a backlog back."
+        })
+    private Returning returning = Returning.REJECT;
   }
 
   @Mixin private final BrokerOptions to;
@@ -110,7 +129,6 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
 
   private final PipeOptions pipeOptions = new PipeOptions();
   private final String userAgent;
-  private final AtomicBoolean hasSkipped = new AtomicBoolean();
   private ClientSettings settings;
   private volatile Producer producer; // null until opened
 
@@ -190,32 +208,42 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
 
   private CompletionStage<List<Failure>> write(List<Item> items, Set<String> destination) {
     List<Item> outgoing = new ArrayList<>(items.size());
-    List<Failure> skipped = new ArrayList<>();
+    List<Failure> stopped = new ArrayList<>();
     for (Item item : items) {
-      if (isPipe() && wouldReturn(item, destination)) {
-        skipped.add(Failure.skipped(item));
-      } else {
+      if (!wouldLoop(item, destination)) {
         outgoing.add(item);
+      } else if (pipeOptions.returning == Returning.SKIP) {
+        stopped.add(Failure.skipped(item));
+      } else {
+        stopped.add(new Failure(item, RETURNING, Fault.MESSAGE));
       }
     }
-    if (!skipped.isEmpty() && hasSkipped.compareAndSet(false, true)) {
-      LOG.warn(
-          "Skipping messages that have already passed through the destination. If you are moving"
-              + " a backlog back there, stop this pipe and use nsq_to_nsq");
-    }
     return publish(outgoing, destination)
-        .thenApply(failed -> Stream.concat(failed.stream(), skipped.stream()).toList());
+        .thenApply(failed -> Stream.concat(failed.stream(), stopped.stream()).toList());
   }
 
-  private static boolean wouldReturn(Item item, Set<String> destination) {
-    return !destination.contains(item.receipt().siteId())
-        && !Collections.disjoint(destination, VisitedSites.in(item.headers()));
+  private boolean wouldLoop(Item item, Set<String> destination) {
+    if (!isPipe() || destination.contains(item.receipt().siteId())) {
+      return false;
+    }
+    return switch (pipeOptions.returning) {
+      case REJECT -> VisitedSites.hasLeft(item.headers(), destination, target(item));
+      case SKIP -> VisitedSites.hasLeft(item.headers(), destination);
+      case COPY -> false;
+    };
+  }
+
+  @Override
+  public String target(Item item) {
+    return topic == null ? item.topic() : topic;
   }
 
   private static Map<String, String> headers(Item item, Set<String> destination) {
     String source = item.receipt().siteId();
     boolean leaves = !source.isEmpty() && !destination.isEmpty() && !destination.contains(source);
-    return leaves ? VisitedSites.with(item.headers(), source) : item.headers();
+    return leaves
+        ? VisitedSites.with(item.headers(), source, item.receipt().sourceTopic())
+        : item.headers();
   }
 
   private CompletionStage<List<Failure>> publish(List<Item> items, Set<String> destination) {
@@ -233,7 +261,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
           isPipe() && !pipeOptions.hasNewTimestamps && item.receipt().isFromBroker();
       return producer.send(
           new Publication(
-              topic == null ? item.topic() : topic,
+              target(item),
               item.body(),
               Duration.ZERO,
               item.key(),

@@ -94,7 +94,7 @@ final class TopicFeeder implements BatchHandler {
         key,
         headers,
         message.body(),
-        new InFlight(delivery, size, message.siteId()),
+        new InFlight(delivery, size, message.siteId(), message.topic()),
         false);
   }
 
@@ -120,8 +120,10 @@ final class TopicFeeder implements BatchHandler {
     private final Delivery delivery;
     private final int size;
     private final String siteId;
+    private final String topic;
 
-    InFlight(Delivery delivery, int size, String siteId) {
+    InFlight(Delivery delivery, int size, String siteId, String topic) {
+      this.topic = topic;
       this.siteId = siteId;
       this.delivery = delivery;
       this.size = size;
@@ -135,6 +137,11 @@ final class TopicFeeder implements BatchHandler {
     @Override
     public String siteId() {
       return siteId;
+    }
+
+    @Override
+    public String sourceTopic() {
+      return topic;
     }
 
     @Override

@@ -1,15 +1,12 @@
 package io.herald.tools.sink;
 
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import io.herald.testkit.FreePort;
-import java.net.PortUnreachableException;
-import io.herald.tools.pipe.Item;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
+import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -17,6 +14,7 @@ import java.io.InputStream;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
+import java.net.PortUnreachableException;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.util.List;
@@ -28,6 +26,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SyslogOutputTest {
   private static final int MESSAGES = Integer.getInteger("herald.pipe.messages", 20_000);
@@ -109,7 +109,10 @@ class SyslogOutputTest {
   void aServerThatStopsReadingIsAbandonedWhenThePipeCloses() throws Exception {
     try (ServerSocket server = local()) {
       SyslogOutput output =
-          NumberedInput.with(new SyslogOutput(), "--tcp=127.0.0.1:" + server.getLocalPort(), "--max-size=100000000");
+          NumberedInput.with(
+              new SyslogOutput(),
+              "--tcp=127.0.0.1:" + server.getLocalPort(),
+              "--max-size=100000000");
       output.open();
       CompletableFuture<?> written =
           output

@@ -97,7 +97,9 @@ class SyslogServersTest {
     Files.createFile(directory.resolve("records"));
     Files.writeString(
         directory.resolve("conf"),
-        (isRsyslog ? RSYSLOG : SYSLOG_NG).replace("DIR", "" + directory).replace("PORT", "" + port));
+        (isRsyslog ? RSYSLOG : SYSLOG_NG)
+            .replace("DIR", "" + directory)
+            .replace("PORT", "" + port));
     List<String> command = new ArrayList<>(List.of(program.get().toString(), "-f", "DIR/conf"));
     command.addAll(
         isRsyslog

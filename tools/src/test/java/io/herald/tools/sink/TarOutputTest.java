@@ -1,8 +1,5 @@
 package io.herald.tools.sink;
 
-import java.nio.file.StandardCopyOption;
-import org.junit.jupiter.params.provider.ValueSource;
-import java.time.Duration;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -17,8 +14,10 @@ import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -33,6 +32,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class TarOutputTest {
   private static final int CUTS = Volume.reduced(60);
@@ -162,7 +162,8 @@ class TarOutputTest {
   void entriesAreNamedAndDatedAsTheMessages() throws Exception {
     TarOutput output = NumberedInput.with(new TarOutput(), "--output-dir=" + directory);
     new NumberedInput(1, i -> "hello").moveTo(output);
-    try (TarArchiveInputStream tar = TarArchive.read(Files.newInputStream(files().get(0)), Compression.NONE)) {
+    try (TarArchiveInputStream tar =
+        TarArchive.read(Files.newInputStream(files().get(0)), Compression.NONE)) {
       TarArchiveEntry entry = tar.getNextEntry();
       assertThat(entry.getName()).isEqualTo("orders/1766181662000000000-0000000000000000");
       assertThat(entry.getLastModifiedTime().toInstant()).hasToString("2025-12-19T22:01:02Z");
@@ -205,7 +206,8 @@ class TarOutputTest {
       assertThat(each.toString()).endsWith(".tar");
       all.addAll(bodies(each, Compression.NONE));
     }
-    assertThat(all).isEqualTo(change.equals("replaced") ? List.of("early", "late") : List.of("late"));
+    assertThat(all)
+        .isEqualTo(change.equals("replaced") ? List.of("early", "late") : List.of("late"));
   }
 
   @Test
