@@ -82,6 +82,10 @@ public final class PipeCommand implements Callable<Integer> {
       spec.commandLine().getOut().flush();
       return 0;
     }
+    if (file != null && !words.isEmpty()) {
+      throw new ParameterException(
+          spec.commandLine(), "use either --file or a pipe on the command line, not both");
+    }
     PipeText pipe = file == null ? PipeText.parse(spec.commandLine(), words) : null;
     try (PipeRun run = new PipeRun(err, statusEvery)) {
       if (metricsAddress != null) {

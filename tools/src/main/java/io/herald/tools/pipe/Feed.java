@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import java.util.concurrent.atomic.LongAdder;
 import akka.stream.Attributes;
 import akka.stream.Outlet;
 import akka.stream.SourceShape;
@@ -19,6 +20,7 @@ import java.util.TreeMap;
 public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private final Outlet<List<Item>> out = Outlet.create("items");
   private final SourceShape<List<Item>> shape = SourceShape.of(out);
+  private final LongAdder rejected = new LongAdder();
 
   // Guarded by this.
   private final Map<Integer, ArrayDeque<List<Item>>> waiting = new TreeMap<>();
@@ -52,6 +54,15 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
    */
   public synchronized void fail(Exception reason) {
     failure = failure == null ? reason : failure;
+  }
+
+  /** Counts a line that an input has rejected itself, such as one that is too long. */
+  public void countRejected() {
+    rejected.increment();
+  }
+
+  long rejectedCount() {
+    return rejected.sum();
   }
 
   synchronized Exception failure() {

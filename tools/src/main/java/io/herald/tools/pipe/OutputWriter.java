@@ -290,7 +290,8 @@ final class OutputWriter {
     if (!unanswered.isEmpty()) {
       enqueue(unanswered, retries);
     }
-    boolean mayBeOutage = !unanswered.isEmpty() && retries == PLAIN_RETRIES;
+    boolean mayBeOutage =
+        retries == PLAIN_RETRIES && unanswered.stream().anyMatch(each -> !isLarge(each.item()));
     return again(kept(inPlace), retries, Duration.ZERO)
         .thenCompose(done -> mayBeOutage ? rest() : DONE);
   }
@@ -323,8 +324,10 @@ final class OutputWriter {
 
   /** An outage must not reorder a key, so an item with a key needs a sign that it is the cause. */
   private boolean mayBeOvertaken(Item item, int retries) {
-    return retries >= PLAIN_RETRIES
-        && (item.key().isEmpty() || isLarge(item) || suspects.strikes(item) > 0);
+    if (retries < PLAIN_RETRIES) {
+      return item.key().isEmpty() && isLarge(item);
+    }
+    return item.key().isEmpty() || isLarge(item) || suspects.strikes(item) > 0;
   }
 
   /** Queues the item for its target; returns false if the destination has no targets. */
@@ -438,11 +441,18 @@ final class OutputWriter {
             });
   }
 
-  /** Whether a finite input has ended, so that no later item can show whose fault an error is. */
+  /**
+   * Whether a finite input has ended, so that no later item can show whose fault an error is. What
+   * looks like nothing but an outage is retried without a limit.
+   */
   private boolean isOutOfTime(Failure failure) {
-    return drainedAt != 0
-        && System.nanoTime() - drainedAt > LAST_RETRIES.toNanos()
-        && (failure.fault() == Fault.SUSPECT || suspects.strikes(failure.item()) > 0);
+    if (drainedAt == 0 || System.nanoTime() - drainedAt <= LAST_RETRIES.toNanos()) {
+      return false;
+    }
+    Item item = failure.item();
+    return failure.fault() == Fault.SUSPECT
+        || suspects.strikes(item) > 0
+        || (largestStored.get() > 0 && isLarge(item));
   }
 
   /** Returns the item to the input, or else lets the input save it and fails the pipe. */

@@ -277,7 +277,10 @@ public final class Pipe implements AutoCloseable {
   }
 
   public Stats stats() {
-    return writer.stats(received.sum(), dropped.sum());
+    long rejectedByInput = feed.rejectedCount();
+    return writer
+        .stats(received.sum(), dropped.sum())
+        .plus(new Stats(rejectedByInput, 0, 0, 0, 0, rejectedByInput, 0, 0));
   }
 
   /** When the certificates of the input and the output expire. Reads files; not thread-safe. */

@@ -3,6 +3,7 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.Arrays;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -216,8 +217,11 @@ public final class ElasticsearchOutput implements Output {
     for (Item item : items) {
       byte[] document = document(item);
       if (document == null) {
-        failures.add(
-            new Failure(item, "is not a JSON object; use --wrap to store it", Fault.MESSAGE));
+        String reason =
+            wrap
+                ? "is neither JSON nor UTF-8 text; for a log, set the input's --encoding"
+                : "is not a JSON object; use --wrap to store it";
+        failures.add(new Failure(item, reason, Fault.MESSAGE));
       } else {
         actions.add(new Action(item, lines(item, document)));
       }
@@ -230,7 +234,7 @@ public final class ElasticsearchOutput implements Output {
   private byte[] document(Item item) {
     byte[] body = item.body();
     if (!isObject(body)) {
-      return wrap ? JsonBody.bytes(wrapped(item)) : null;
+      return wrap && isUtf8(item) ? JsonBody.bytes(wrapped(item)) : null;
     }
     byte[] line = body;
     for (int i = 0; i < body.length; i++) {
@@ -240,6 +244,11 @@ public final class ElasticsearchOutput implements Output {
       }
     }
     return line;
+  }
+
+  /** Decoding would replace other bytes, and the document would differ from the message. */
+  private static boolean isUtf8(Item item) {
+    return Arrays.equals(item.text().getBytes(UTF_8), item.body());
   }
 
   private static Map<String, String> wrapped(Item item) {

@@ -18,6 +18,7 @@ import java.util.regex.Pattern;
  */
 final class HttpRedirects {
   private static final int REDIRECTS_MAX = 4;
+  private static final int FOUND = 302;
   private static final int SEE_OTHER = 303;
 
   /** How much of a page is searched for a login form, in bytes. */
@@ -26,7 +27,12 @@ final class HttpRedirects {
   private static final Pattern LOGIN_PATH =
       Pattern.compile(
           "(?i)[/_-](log[-_]?[io]n|sign[-_]?in|sso|saml2?|o?auth2?|authori[sz]e|authenticate)\\b");
-  private static final Pattern LOGIN_FORM = Pattern.compile("(?i)password|\\b(log|sign)[- ]?in\\b");
+
+  /** A mere link to a login is not one. */
+  private static final Pattern LOGIN_FORM =
+      Pattern.compile(
+          "(?i)type=[\"']?password"
+              + "|<(html|body|title|h1|form|button)[^<>]{0,200}>[^<]{0,200}\\b(log|sign)[- ]?in\\b");
 
   private HttpRedirects() {}
 
@@ -71,7 +77,7 @@ final class HttpRedirects {
         && switch (response.status) {
           case 307, 308 -> true;
           case 301 -> isGet || isSameHost(from, to);
-          case 302 ->
+          case FOUND ->
               isGet || (isSameHost(from, to) && isSameResource(from, to) && !to.equals(from));
           case SEE_OTHER -> isGet;
           default -> false;
@@ -85,50 +91,69 @@ final class HttpRedirects {
   }
 
   /**
-   * Whether the response is a 303 that points to the result of a processed POST (RFC 9110, 15.4.4).
-   * Proxies send the same status for a login, so this looks at where it leads.
+   * Whether the response points to the result of a processed POST, as a 303 does (RFC 9110,
+   * 15.4.4). Proxies send the same status for a login, so this looks at where it leads.
    */
-  static CompletionStage<Boolean> confirms(
-      WebClient client, WebRequest post, WebResponse response) {
-    if (response.status != SEE_OTHER || !response.method.equals("POST")) {
-      return CompletableFuture.completedStage(false);
-    }
+  static CompletionStage<Boolean> confirms(WebClient client, WebRequest post, WebResponse response) {
     return CompletableFuture.completedStage(response)
-        .thenCompose(redirect -> isResult(client, post, redirect, response.uri, REDIRECTS_MAX))
+        .thenCompose(
+            redirect ->
+                namesResult(redirect)
+                    ? isResult(client, post, redirect, redirect, REDIRECTS_MAX)
+                    : CompletableFuture.completedStage(false))
         .exceptionally(invalidLocation -> false);
   }
 
+  /** Web frameworks use 302 in the same way, as from /orders to /orders/1. */
+  private static boolean namesResult(WebResponse response) {
+    URI from = response.uri;
+    Pattern child = Pattern.compile(Pattern.quote(path(from).replaceFirst("/$", "")) + "/.*\\d.*");
+    boolean isChild =
+        location(response)
+            .filter(to -> isSameHost(from, to) && child.matcher(path(to)).matches())
+            .isPresent();
+    boolean isBelowRoot = path(from).length() > 1;
+    return response.method.equals("POST")
+        && (response.status == SEE_OTHER || (response.status == FOUND && isChild && isBelowRoot));
+  }
+
   private static CompletionStage<Boolean> isResult(
-      WebClient client, WebRequest post, WebResponse redirect, URI posted, int left) {
+      WebClient client, WebRequest post, WebResponse first, WebResponse redirect, int left) {
+    URI posted = first.uri;
     URI to = redirect.uri.resolve(redirect.header("Location").orElse(""));
     if (left == 0 || leadsToLogin(posted, to)) {
       return CompletableFuture.completedStage(false);
     }
     boolean isOwn = isSameHost(posted, to);
+    // The result of a 303 may be missing or broken, although the server has processed the POST.
+    boolean isTrusted = isOwn && first.status == SEE_OTHER;
     if (location(redirect).isEmpty()) { // nothing that can be requested safely
-      return CompletableFuture.completedStage(isOwn);
+      return CompletableFuture.completedStage(isTrusted);
     }
     if (isOwn && isSameResource(posted, to) && !to.equals(posted)) { // such as to HTTPS
       return CompletableFuture.completedStage(false);
     }
     return client
         .send(post.resultAt(to).keeping(PAGE_BYTES))
-        .thenCompose(
-            page ->
-                page.status / 100 == 3
-                    ? isResult(client, post, page, posted, left - 1)
-                    : CompletableFuture.completedStage(!mayBeLogin(page, isOwn)))
-        .exceptionally(unreachable -> false);
+        .handle(
+            (page, unreachable) -> {
+              if (unreachable != null) {
+                return CompletableFuture.completedStage(isTrusted);
+              }
+              return page.status / 100 == 3
+                  ? isResult(client, post, first, page, left - 1)
+                  : CompletableFuture.completedStage(
+                      (isTrusted || page.status / 100 == 2) && !mayBeLogin(page, isOwn));
+            })
+        .thenCompose(next -> next);
   }
 
-  /** The server's own result may be missing or broken, although it has processed the POST. */
   private static boolean mayBeLogin(WebResponse page, boolean isOwn) {
     if (page.status == 401 || page.status == 403 || page.status == 407) {
       return true;
     }
-    return isOwn
-        ? HttpFaults.isWebPage(page) && LOGIN_FORM.matcher(new String(page.body, ISO_8859_1)).find()
-        : HttpFaults.isWebPage(page) || page.status / 100 != 2;
+    return HttpFaults.isWebPage(page)
+ && (!isOwn || LOGIN_FORM.matcher(new String(page.body, ISO_8859_1)).find());
   }
 
   private static boolean leadsToLogin(URI from, URI to) {

@@ -77,7 +77,7 @@ final class HttpSender {
         .thenCompose(response -> afterRetryAfter(target, response));
   }
 
-  /** Whether a 303 response to this POST confirms it. See {@link HttpRedirects#confirms}. */
+  /** Whether a redirect in response to this POST confirms it. See {@link HttpRedirects#confirms}. */
   CompletionStage<Boolean> isConfirmedBy(WebRequest request, WebResponse response) {
     return HttpRedirects.confirms(client.current(), request, response);
   }

@@ -369,6 +369,26 @@ class PipeTest {
   }
 
   @Test
+  void linesThatTheInputRejectsAreCounted() throws Exception {
+    Input input =
+        new Input() {
+          @Override
+          public void start(Feed feed) {
+            feed.countRejected();
+            new Some(0, "", 2, Receipt.NONE).start(feed);
+          }
+
+          @Override
+          public void close(Duration timeout) {}
+        };
+    try (Pipe pipe = Pipe.start(system, input, List.of(), new Collected())) {
+      pipe.ended().toCompletableFuture().join();
+      assertThat(pipe.stats().received()).isEqualTo(3);
+      assertThat(pipe.stats().rejected()).isOne();
+    }
+  }
+
+  @Test
   void anOutputThatCannotOpenIsClosed() {
     AtomicBoolean isClosed = new AtomicBoolean();
     Output output =

@@ -123,6 +123,26 @@ class ElasticsearchOutputTest {
         .contains("\"message\":\"say \\\"hi\\\"\"", "\"@timestamp\":\"2025-12-19T22:01:02Z\"");
   }
 
+  @Test
+  void wrappingDoesNotReplaceBytesThatAreNotUtf8() throws Exception {
+    ElasticsearchOutput output = output("--wrap");
+    output.open();
+    Item latin1 = NumberedInput.item(0, "", Receipt.NONE).withBody(new byte[] {'K', -10, 'l', 'n'});
+
+    assertThat(output.write(List.of(latin1)).toCompletableFuture().get())
+        .extracting(Output.Failure::fault)
+        .containsExactly(Fault.MESSAGE);
+    assertThat(documents).isEmpty();
+  }
+
+  @Test
+  void aBodyCannotAddAnActionToTheRequest() throws Exception {
+    String body = "{}\n{\"delete\":{\"_index\":\"orders\",\"_id\":\"1\"}}\n{}";
+    assertThat(new NumberedInput(1, i -> body).moveTo(output())).containsOnlyKeys(body);
+    assertThat(new NumberedInput(1, i -> body).moveTo(output("--wrap"))).isEmpty();
+    assertThat(documents).hasSize(1);
+  }
+
   /** For example, a proxy or load balancer that responds in its place. */
   @ParameterizedTest
   @ValueSource(strings = {"", "{}", "<html>Please log in</html>"})

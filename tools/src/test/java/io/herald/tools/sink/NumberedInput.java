@@ -73,16 +73,11 @@ final class NumberedInput implements Input {
 
   /** Moves all of them, and returns why some could not be stored, by their bodies. */
   Map<String, String> moveTo(Output output) throws Exception {
-    statsAfterMovingTo(output);
-    return rejected;
-  }
-
-  Pipe.Stats statsAfterMovingTo(Output output) throws Exception {
     ActorSystem system = ActorSystem.create("test");
     try {
       Pipe pipe = Pipe.start(system, this, List.of(), output);
       pipe.ended().toCompletableFuture().get(1, TimeUnit.MINUTES);
-      return pipe.stats();
+      return rejected;
     } finally {
       system.terminate();
     }
