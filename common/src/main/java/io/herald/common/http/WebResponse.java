@@ -3,6 +3,7 @@ package io.herald.common.http;
 import java.net.URI;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
 import java.util.Optional;
 import org.apache.hc.client5.http.utils.DateUtils;
 import org.apache.hc.core5.http.Header;
@@ -37,8 +38,17 @@ public final class WebResponse {
     if (value.matches("\\d{1,18}")) {
       return Duration.ofSeconds(Long.parseLong(value));
     }
-    Instant until = DateUtils.parseStandardDate(value);
-    Instant from = header("Date").map(DateUtils::parseStandardDate).orElse(now);
+    Instant until = date(value);
+    Instant from = header("Date").map(WebResponse::date).orElse(now);
     return until == null || until.isBefore(from) ? Duration.ZERO : Duration.between(from, until);
+  }
+
+  /** Reads the three formats of RFC 9110, 5.6.7; null if malformed. */
+  private static Instant date(String text) {
+    return DateUtils.parseDate(
+        text.replace("  ", " "), // asctime pads the day, and has no time zone
+        DateUtils.FORMATTER_RFC1123,
+        DateUtils.FORMATTER_RFC1036,
+        DateUtils.FORMATTER_ASCTIME.withZone(ZoneOffset.UTC));
   }
 }

@@ -1,6 +1,5 @@
 package io.herald.tools.pipe;
 
-import java.util.concurrent.atomic.LongAdder;
 import akka.stream.Attributes;
 import akka.stream.Outlet;
 import akka.stream.SourceShape;
@@ -12,6 +11,7 @@ import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.LongAdder;
 
 /**
  * The queue between inputs and steps. Any thread may offer items; items are emitted in priority

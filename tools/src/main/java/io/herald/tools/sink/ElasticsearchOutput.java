@@ -3,7 +3,6 @@ package io.herald.tools.sink;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.Arrays;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -26,6 +25,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;

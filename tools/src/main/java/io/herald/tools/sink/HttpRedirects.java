@@ -94,7 +94,8 @@ final class HttpRedirects {
    * Whether the response points to the result of a processed POST, as a 303 does (RFC 9110,
    * 15.4.4). Proxies send the same status for a login, so this looks at where it leads.
    */
-  static CompletionStage<Boolean> confirms(WebClient client, WebRequest post, WebResponse response) {
+  static CompletionStage<Boolean> confirms(
+      WebClient client, WebRequest post, WebResponse response) {
     return CompletableFuture.completedStage(response)
         .thenCompose(
             redirect ->
@@ -153,7 +154,7 @@ final class HttpRedirects {
       return true;
     }
     return HttpFaults.isWebPage(page)
- && (!isOwn || LOGIN_FORM.matcher(new String(page.body, ISO_8859_1)).find());
+        && (!isOwn || LOGIN_FORM.matcher(new String(page.body, ISO_8859_1)).find());
   }
 
   private static boolean leadsToLogin(URI from, URI to) {

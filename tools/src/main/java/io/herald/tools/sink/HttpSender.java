@@ -77,7 +77,9 @@ final class HttpSender {
         .thenCompose(response -> afterRetryAfter(target, response));
   }
 
-  /** Whether a redirect in response to this POST confirms it. See {@link HttpRedirects#confirms}. */
+  /**
+   * Whether a redirect in response to this POST confirms it. See {@link HttpRedirects#confirms}.
+   */
   CompletionStage<Boolean> isConfirmedBy(WebRequest request, WebResponse response) {
     return HttpRedirects.confirms(client.current(), request, response);
   }

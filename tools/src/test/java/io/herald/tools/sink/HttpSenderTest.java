@@ -98,7 +98,7 @@ class HttpSenderTest {
         "http | 502 | 999999999999999999 | 3600",
         "http | 503 | Fri, 31 Dec 2060 23:59:59 GMT | 3600",
         "http | 503 | Friday, 31-Dec-60 23:59:59 GMT | 3600",
-        "http | 503 | Fri Dec 31 23:59:59 2060 | 3600"
+        "http | 503 | Fri Dec  3 23:59:59 2060 | 3600"
       })
   void nothingIsSentUntilRetryAfterHasPassed(String kind, int status, String header, int seconds)
       throws Exception {
@@ -124,7 +124,8 @@ class HttpSenderTest {
   void onlyTheAddressThatAskedForAPauseGetsOne() throws Exception {
     serve("/busy", 429, "", "Retry-After", "600");
     serve("/free", 200, "");
-    Output output = http("--post=" + base + "/busy", "--post=" + base + "/free", "--mode=round-robin");
+    Output output =
+        http("--post=" + base + "/busy", "--post=" + base + "/free", "--mode=round-robin");
 
     assertThatThrownBy(() -> write(output)).hasCauseInstanceOf(Output.RetryLaterException.class);
     assertThat(write(output)).isEmpty();
