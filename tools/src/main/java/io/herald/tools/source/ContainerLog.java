@@ -15,7 +15,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -58,7 +57,7 @@ final class ContainerLog implements LineJoiner {
     }
   }
 
-  private final Supplier<LineBuffer> buffers;
+  private final LineLimit limit;
   private final RecordOptions options;
   private final LineBuffer others; // for lines not in a container format
   private final Map<String, Stream> streams = new TreeMap<>();
@@ -70,14 +69,14 @@ final class ContainerLog implements LineJoiner {
   /**
    * Creates a joiner.
    *
-   * @param buffers supplies buffers that truncate or skip oversized lines and records
+   * @param limit applies to the reassembled lines and records
    * @param joined see {@link FilePosition#joined}; may change until the first line
    */
-  ContainerLog(Supplier<LineBuffer> buffers, RecordOptions options, Map<String, Long> joined) {
+  ContainerLog(LineLimit limit, RecordOptions options, Map<String, Long> joined) {
     this.joined = joined;
-    this.buffers = buffers;
+    this.limit = limit;
     this.options = options;
-    this.others = buffers.get();
+    this.others = limit.buffer();
   }
 
   @Override
@@ -102,7 +101,7 @@ final class ContainerLog implements LineJoiner {
     }
     Stream stream =
         streams.computeIfAbsent(
-            part.stream(), name -> new Stream(name, buffers.get(), options.joiner(buffers.get())));
+            part.stream(), name -> new Stream(name, limit.buffer(), options.joiner(limit)));
     if (!stream.hasPieces) {
       stream.hasPieces = true;
       stream.from = from;
@@ -244,8 +243,8 @@ final class ContainerLog implements LineJoiner {
     return streams.values().stream().mapToLong(Stream::waitingFrom).min().orElse(Long.MAX_VALUE);
   }
 
-  @Override
-  public Map<String, String> headers() {
+  /** The headers of the message that is being passed on. */
+  Map<String, String> headers() {
     return headers;
   }
 

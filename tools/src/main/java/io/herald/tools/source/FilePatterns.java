@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import io.herald.tools.pipe.PartOptions;
 
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
@@ -27,6 +28,9 @@ import java.util.regex.Pattern;
 final class FilePatterns {
   private static final Pattern MAGIC = Pattern.compile("[*?\\[{]");
   private static final String ANY_DIRECTORIES = "/**/";
+
+  /** Each {@code **} doubles the number of matchers. */
+  private static final int VARIANTS_MAX = 256;
 
   private final List<Glob> globs;
   private final List<PathMatcher> excluded = new ArrayList<>();
@@ -71,6 +75,7 @@ final class FilePatterns {
       variants.add(glob.substring(0, at) + rest);
       variants.add(glob.substring(0, at) + "/**" + rest);
     }
+    PartOptions.require(variants.size() <= VARIANTS_MAX, "a pattern may contain ** up to 8 times");
     return variants;
   }
 

@@ -34,6 +34,21 @@ interface FileText {
     return 0;
   }
 
+  /** The start of the line that contains the character before the offset {@code end}. */
+  default long lineStart(long end, byte[] lineFeed) throws IOException {
+    int unit = lineFeed.length;
+    for (long to = end; to > 0; to -= BUFFER_BYTES) {
+      long from = Math.max(0, to - BUFFER_BYTES);
+      byte[] bytes = read(from, (int) (to - from));
+      for (int at = bytes.length; at >= unit; at -= unit) {
+        if (Arrays.equals(bytes, at - unit, at, lineFeed, 0, unit)) {
+          return from + at;
+        }
+      }
+    }
+    return 0;
+  }
+
   /** Does not change the channel's position. */
   static FileText of(FileChannel channel) {
     return (from, length) -> {

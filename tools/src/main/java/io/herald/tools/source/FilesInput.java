@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.util.Collections;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -16,7 +17,6 @@ import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
-import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -115,7 +115,10 @@ public final class FilesInput implements Input {
       names = "--close-idle",
       paramLabel = "DURATION",
       defaultValue = "1m",
-      description = "Close files after this long without new lines (default: ${DEFAULT-VALUE}).")
+      description = {
+        "Close files after this long without new lines (default: ${DEFAULT-VALUE}).",
+        "A last line without a newline is delivered then."
+      })
   private Duration idle;
 
   @Option(
@@ -125,17 +128,12 @@ public final class FilesInput implements Input {
       description = "Maximum open files; others wait (default: ${DEFAULT-VALUE}).")
   private int openMax;
 
-  @Option(
-      names = "--encoding",
-      paramLabel = "NAME",
-      description = "Encoding of the files, such as UTF-16 or ISO-8859-1 (default: UTF-8).")
-  private Charset encoding;
-
   @Mixin private RecordOptions records;
   @Mixin private LineOptions options;
 
   private final CountDownLatch closed = new CountDownLatch(1);
   private final byte[] bytes = new byte[READ_BYTES];
+  private final Path newRejects = Rejects.defaultFile("files");
   private Window window;
   private Rejects rejects;
   private Positions positions;
@@ -156,20 +154,23 @@ public final class FilesInput implements Input {
       own.add(Positions.sibling(positionsFile, Positions.LOCK));
       own.add(DurableFile.temporary(positionsFile));
     }
-    if (options.rejectsFile() != null) {
-      own.add(options.rejectsFile());
-    }
+    own.add(options.rejectsFile() == null ? defaultRejects() : options.rejectsFile());
     return new FilePatterns(patterns, excludes, own);
+  }
+
+  private Path defaultRejects() {
+    return positionsFile == null ? newRejects : Positions.sibling(positionsFile, ".rejects");
   }
 
   @Override
   public void start(Feed feed) throws IOException {
     window = options.window();
-    rejects = options.rejects();
+    rejects = new Rejects(options.rejectsFile(), defaultRejects(), (byte) '\n', feed::fail);
     positions = new Positions(positionsFile);
+    Duration lastLineWait = Collections.max(List.of(idle, ExistingFile.TICK));
     FollowedFile.Target target =
         new FollowedFile.Target(
-            window, rejects, positionsFile != null, options, records, encoding, withHeaders);
+            window, rejects, positionsFile != null, options, records, lastLineWait, withHeaders);
     boolean startsAtEnd = start == Start.END && positions.areNew();
     files = new FollowedFiles(patterns(), target, topic, startsAtEnd, idle, openMax);
     if (!positions.areNew()) {
@@ -269,7 +270,7 @@ public final class FilesInput implements Input {
         end(timeout);
       }
       if (rejects != null) {
-        rejects.close();
+        rejects.end();
       }
       if (positions != null) {
         positions.close();

@@ -1,4 +1,6 @@
 package io.herald.tools.source;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
 
 import io.herald.common.file.FileStatus;
 import io.herald.tools.pipe.Item;
@@ -7,7 +9,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.charset.Charset;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -16,7 +17,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +32,8 @@ import java.util.zip.CRC32;
  * </pre>
  */
 final class FollowedFile {
+  private static final Logger LOG = LoggerFactory.getLogger(FollowedFile.class);
+
   /** The key prefix for a file that no longer has an inode. */
   private static final String FORMER = "former-";
 
@@ -45,6 +47,9 @@ final class FollowedFile {
 
   /**
    * State shared by all files of an input: buffers, options and the destination for rejected lines.
+   *
+   * @param lastLineWait how long a file must be unchanged before a last line without a line ending
+   *     is delivered
    */
   record Target(
       Window window,
@@ -52,7 +57,7 @@ final class FollowedFile {
       boolean savesPositions,
       LineOptions options,
       RecordOptions records,
-      Charset encoding,
+      Duration lastLineWait,
       boolean withHeaders) {}
 
   private final Target target;
@@ -75,6 +80,9 @@ final class FollowedFile {
   private BasicFileAttributes examined; // null if the content may have been replaced
   private boolean hasChanged; // whether it changed between the last two scans
   private boolean isFresh; // it may change again without a new modification time
+  private Instant changedAt;
+  private boolean isQuiet; // it has been unchanged for lastLineWait
+  private boolean isWaitLogged;
   private boolean isScanned; // whether a scan has run since the last read
   private boolean mayHaveNews = true;
   private boolean isComplete;
@@ -90,10 +98,9 @@ final class FollowedFile {
   private long recentEnd;
   private long textEnd; // only NULs were read after this offset
   private LineEncoding encoding;
-  private LineBuffer texts;
-  private LineSplitter splitter;
-  private final List<LineBuffer> buffers = new ArrayList<>();
-  private LineJoiner joiner; // null if each line is a message
+  private LineLimit limit;
+  private LineReader reader;
+  private ContainerLog container; // null for other files
   private long readTo;
   private long lastReadNanos;
 
@@ -250,11 +257,7 @@ final class FollowedFile {
     if (isOpen() && isReplaced()) {
       stop();
     }
-    BasicFileAttributes attributes = found.attributes();
-    boolean isUnchanged =
-        examined != null
-            && examined.size() == attributes.size()
-            && examined.lastModifiedTime().equals(attributes.lastModifiedTime());
+    boolean isUnchanged = isUnchanged(found);
     hasChanged = !isUnchanged || isFresh;
     if (!isOpen() && hasChanged && !isTextOf(found)) {
       return false;
@@ -265,7 +268,20 @@ final class FollowedFile {
     return true;
   }
 
+  private boolean isUnchanged(ExistingFile found) {
+    return examined != null
+        && examined.size() == found.size()
+        && examined.lastModifiedTime().equals(found.attributes().lastModifiedTime());
+  }
+
   private void examine(ExistingFile found, Instant now) {
+    if (!isUnchanged(found)) {
+      Instant written = found.attributes().lastModifiedTime().toInstant();
+      changedAt = wasSeen || written.isAfter(now) ? now : written;
+    }
+    boolean wasQuiet = isQuiet;
+    isQuiet = Duration.between(changedAt, now).compareTo(target.lastLineWait()) >= 0;
+    mayHaveNews |= isQuiet && !wasQuiet; // it may have been closed within its last line
     if (examined == null || hasChanged) {
       isFresh = ExistingFile.isFresh(found.attributes().lastModifiedTime(), now);
     }
@@ -377,8 +393,9 @@ final class FollowedFile {
     isComplete = FileText.isCompressed(path);
     readTo = isComplete ? 0 : found.size();
     if (fingerprint.length() < readTo - Integer.BYTES && FileStatus.isReadable(path)) {
-      int unit = LineEncoding.of(target.encoding(), EMPTY).lineFeed().length;
-      long text = FileText.of(found).lengthWithoutNuls(readTo);
+      FileText content = FileText.of(found);
+      int unit = target.records().encoding(content.read(0, LineEncoding.MARK_BYTES)).unit();
+      long text = content.lengthWithoutNuls(readTo);
       readTo = (text + unit - 1) / unit * unit;
     }
     storedTo = readTo;
@@ -396,7 +413,7 @@ final class FollowedFile {
   }
 
   boolean wasOpen() {
-    return splitter != null;
+    return reader != null;
   }
 
   void topic(String name) {
@@ -456,7 +473,7 @@ final class FollowedFile {
       if (opened == null || !opened.key().equals(key)) {
         throw new NoSuchFileException(path.toString());
       }
-      goTo(position().offset());
+      goTo(lineStart(channel == null ? FileText.of(opened) : FileText.of(channel)));
     } catch (IOException e) {
       stop();
       isBehind =
@@ -469,6 +486,18 @@ final class FollowedFile {
     isBehind = true;
     mayHaveNews = false;
     lastReadNanos = System.nanoTime();
+  }
+
+  /**
+   * Where to continue. If the position is within a line that has since grown, the whole line is
+   * read, because its rest alone would look like a line of its own.
+   */
+  private long lineStart(FileText text) throws IOException {
+    LineEncoding found = target.records().encoding(text.read(0, LineEncoding.MARK_BYTES));
+    int unit = found.unit();
+    return readTo >= unit && found.areInLine(text.read(readTo - unit, 2 * unit))
+        ? text.lineStart(readTo, found.lineFeed())
+        : readTo;
   }
 
   private void goTo(long from) throws IOException {
@@ -494,32 +523,22 @@ final class FollowedFile {
     textEnd = from;
     fingerprint = fingerprint.with(first, before, recent);
     begin(from, channel == null ? first : FileText.of(channel).read(0, Fingerprint.HEAD_BYTES));
-    byte[] end = encoding.lineFeed();
-    int last = Math.max(0, recent.length - end.length);
-    if (from > 0 && !Arrays.equals(recent, last, recent.length, end, 0, end.length)) {
-      splitter.skipRestOfLine();
-    }
+    readTo = from;
   }
 
   private void begin(long from, byte[] first) {
-    encoding = LineEncoding.of(target.encoding(), first);
-    int unit = encoding.lineFeed().length;
-    buffers.clear();
-    texts = buffer(1, 0);
-    boolean isOfContainer = ContainerLog.Line.isIn(first);
+    if (limit != null) {
+      limit.close();
+    }
+    limit = new LineLimit(target.options().limits(), path);
+    encoding = target.records().encoding(first);
+    container =
+        ContainerLog.Line.isIn(first) ? new ContainerLog(limit, target.records(), joined) : null;
+    int unit = encoding.unit();
     LineBuffer raw =
-        buffer(unit, isOfContainer ? ContainerLog.Line.BYTES_MAX : 0).withoutHoles(unit);
-    splitter = new LineSplitter(encoding.lineFeed(), raw, from);
-    joiner =
-        isOfContainer
-            ? new ContainerLog(() -> buffer(1, 0), target.records(), joined)
-            : target.records().joiner(texts);
-  }
-
-  private LineBuffer buffer(int unit, int least) {
-    LineBuffer buffer = target.options().buffer(unit, least);
-    buffers.add(buffer);
-    return buffer;
+        limit.buffer(unit, container == null ? 0 : ContainerLog.Line.BYTES_MAX).withoutHoles(unit);
+    LineJoiner joiner = container == null ? target.records().joiner(limit) : container;
+    reader = new LineReader(encoding, limit, raw, joiner, from);
   }
 
   /** Whether the open file was truncated or overwritten. */
@@ -553,35 +572,52 @@ final class FollowedFile {
     if ((count > 0 || textEnd < recentEnd) && isReplaced()) {
       stop();
       return false; // the next scan identifies the new content, and any copy
-    } else if (areNulsReplaced()) {
-      goTo(readTo);
+    } else if (areNulsReplaced() || (count > 0 && isEncodingOutdated())) {
+      goTo(lineStart(FileText.of(channel)));
       return true;
     } else if (count > 0) {
-      if (splitter.at() == 0 && count >= first.length) {
+      if (recentEnd == 0 && count >= first.length) {
         begin(0, Arrays.copyOf(bytes, count)); // the file may have been empty when it was opened
       }
       remember(bytes, count);
-      splitter.add(bytes, count, (from, to, line) -> addLine(items, from, to, line));
+      reader.add(bytes, count, new Messages(items));
       lastReadNanos = System.nanoTime();
       isScanned = false;
     } else {
       endOfFile(items);
     }
-    readTo = hasUnfinishedRecord() ? joiner.from() : splitter.lineFrom();
+    readTo = reader.readTo();
     isBehind = count > 0 || hasUnfinishedRecord();
     return count > 0 || (wasBehind && !isBehind);
   }
 
+  /** Whether a byte order mark has arrived since the file was opened. */
+  private boolean isEncodingOutdated() throws IOException {
+    if (channel == null || recentEnd >= LineEncoding.MARK_BYTES) {
+      return false;
+    }
+    byte[] mark = FileText.of(channel).read(0, LineEncoding.MARK_BYTES);
+    return !Arrays.equals(target.records().encoding(mark).lineFeed(), encoding.lineFeed());
+  }
+
   private void endOfFile(List<Item> items) throws IOException {
-    boolean mayBeSplit = joiner instanceof ContainerLog container && join(container, items);
+    boolean mayBeSplit = container != null && join(items);
+    boolean isPreallocated = recentEnd - textEnd >= encoding.unit();
+    boolean endsInLine = hasUnfinishedLine() && !isPreallocated;
     if (channel == null) {
       finish(items);
       isComplete = true;
       gzipTrailer = openedTrailer;
-    } else if (hasUnfinishedRecord()
-        && isIdle(target.records().timeout())
-        && (isScanned || isMissing() || !mayBeSplit)) { // a scan may find the next file
-      joiner.end(records(items));
+    } else if (endsInLine && isQuiet && recentEnd <= size) {
+      finish(items);
+    } else if (isIdle(target.records().timeout())) {
+      if (isScanned || isMissing() || !mayBeSplit) { // a scan may find the next file
+        reader.endRecord(new Messages(items));
+      }
+      if (endsInLine && !isWaitLogged) {
+        isWaitLogged = true;
+        LOG.info("the last line of {} waits for its newline, or for --close-idle", path);
+      }
     }
   }
 
@@ -589,7 +625,8 @@ final class FollowedFile {
    * Completes a container's split lines from the next file; returns whether any are still
    * incomplete.
    */
-  private boolean join(ContainerLog container, List<Item> items) {
+  private boolean join(List<Item> items) {
+    LineSplitter.Lines records = reader.records(new Messages(items));
     for (String stream : container.incomplete()) {
       if (successor != null
           && !successor.isFormer()
@@ -597,7 +634,7 @@ final class FollowedFile {
         try (InputStream rest = FileText.open(successor.path)) {
           ExistingFile opened = ExistingFile.at(successor.path);
           boolean isSame = opened != null && opened.key().equals(successor.key);
-          long end = isSame ? container.complete(stream, recentEnd, rest, records(items)) : 0;
+          long end = isSame ? container.complete(stream, recentEnd, rest, records) : 0;
           if (end > 0) {
             successor.joined.put(stream, end);
           }
@@ -615,14 +652,8 @@ final class FollowedFile {
 
   /** Reads whole characters only, so that a line ending is never split. */
   private int fill(byte[] bytes) throws IOException {
-    int unit = encoding.lineFeed().length;
-    int count = Math.max(0, in.read(bytes));
-    int more = count;
-    while (count % unit != 0 && more > 0) {
-      more = in.read(bytes, count, unit - count % unit);
-      count += Math.max(0, more);
-    }
-    int rest = count % unit;
+    int count = encoding.read(in, bytes, 0);
+    int rest = count % encoding.unit();
     if (rest > 0 && channel != null) {
       channel.position(channel.position() - rest);
     }
@@ -634,21 +665,18 @@ final class FollowedFile {
   }
 
   boolean hasUnfinishedLine() {
-    return splitter.at() > splitter.lineFrom();
+    return reader.hasUnfinishedLine();
   }
 
   /** Whether the last record is waiting for further lines. */
   boolean hasUnfinishedRecord() {
-    return joiner != null && joiner.isWaiting();
+    return reader.hasUnfinishedRecord();
   }
 
   /** Treats the last line as complete even though it has no line ending. */
   void finish(List<Item> items) throws IOException {
-    splitter.end((from, next, line) -> addLine(items, from, next, line));
-    if (joiner != null) {
-      joiner.end(records(items));
-    }
-    readTo = splitter.lineFrom();
+    reader.end(new Messages(items));
+    readTo = reader.readTo();
     close();
   }
 
@@ -663,6 +691,9 @@ final class FollowedFile {
   /** Closes the file. Later files of the log need not wait for it; it can be opened again. */
   void close() throws IOException {
     isBehind = false;
+    if (limit != null) {
+      limit.close();
+    }
     if (in != null) {
       in.close();
       in = null;
@@ -670,11 +701,6 @@ final class FollowedFile {
       first = EMPTY;
       recent = EMPTY;
     }
-  }
-
-  /** The number of oversized lines since the last call. */
-  long takeTooLong() {
-    return buffers.stream().mapToLong(LineBuffer::takeTooLong).sum();
   }
 
   /**
@@ -697,43 +723,46 @@ final class FollowedFile {
     recentEnd += count;
   }
 
-  private void addLine(List<Item> items, long from, long next, byte[] line) {
-    byte[] text = line == null ? null : encoding.utf8(line, from == 0);
-    if (joiner != null) {
-      joiner.add(from, next, text, records(items));
-    } else if (text == line) {
-      add(items, from, next, text);
-    } else {
-      texts.add(text, 0, text.length);
-      add(items, from, next, texts.take());
+  private final class Messages implements LineReader.Messages {
+    private final List<Item> items;
+
+    Messages(List<Item> items) {
+      this.items = items;
+    }
+
+    @Override
+    public void add(long from, long next, byte[] line) {
+      Line receipt = pending(from, next, line);
+      if (line == null) {
+        receipt.done();
+        return;
+      }
+      // The checksum keeps line IDs unique even if a file replacement goes undetected.
+      CRC32 crc = new CRC32();
+      crc.update(line);
+      String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
+      items.add(new Item(topic, lineId, LineIntake.now(), 1, "", headers(), line, receipt, false));
+    }
+
+    @Override
+    public void reject(long from, long next, Rejects.Content line, String reason) {
+      pending(from, next, null).save(line, reason);
     }
   }
 
-  private LineSplitter.Lines records(List<Item> items) {
-    return (from, next, record) -> add(items, from, next, record);
-  }
-
-  private void add(List<Item> items, long from, long next, byte[] line) {
+  private Line pending(long from, long next, byte[] line) {
     Line receipt = new Line(from, next, line);
     synchronized (unstored) {
       unstored.add(receipt);
     }
-    if (line == null) {
-      receipt.done();
-      return;
-    }
-    // The checksum keeps line IDs unique even if a file replacement goes undetected.
-    CRC32 crc = new CRC32();
-    crc.update(line);
-    String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
-    items.add(new Item(topic, lineId, LineIntake.now(), 1, "", headers(), line, receipt, false));
+    return receipt;
   }
 
   private Map<String, String> headers() {
-    if (joiner == null || joiner.headers().isEmpty()) {
+    if (container == null || container.headers().isEmpty()) {
       return headers;
     }
-    Map<String, String> all = new TreeMap<>(joiner.headers());
+    Map<String, String> all = new TreeMap<>(container.headers());
     all.putAll(headers);
     return all;
   }
@@ -802,17 +831,20 @@ final class FollowedFile {
       return true;
     }
 
-    /**
-     * If the line cannot be saved, for example because the disk is full, it is reread on the next
-     * run.
-     */
     @Override
     public void rejected(String reason) {
+      save(out -> out.write(line), reason);
+      target.window().remove(length);
+    }
+
+    /**
+     * If the line cannot be saved, for example because the disk is full, the position stays before
+     * it, so that the next run reads it again.
+     */
+    void save(Rejects.Content content, String reason) {
       String name = "the line at byte " + from + " of " + path;
-      if (target.rejects().keep(name, line, reason) || !target.rejects().areWanted()) {
-        stored();
-      } else {
-        target.window().remove(length);
+      if (target.rejects().keep(name, content, reason) || !target.savesPositions()) {
+        done();
       }
     }
   }

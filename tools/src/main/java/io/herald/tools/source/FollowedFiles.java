@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.util.Comparator;
 
 import static java.util.function.Predicate.not;
 
@@ -12,7 +13,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -48,11 +48,10 @@ final class FollowedFiles implements AutoCloseable {
   private final Map<String, FollowedLog> logs = new LinkedHashMap<>();
 
   private final List<FollowedLog> active = new ArrayList<>(); // with open files
+  private final UnreadFiles unread = new UnreadFiles();
   private Set<String> problems = new LinkedHashSet<>(); // found in this scan
   private Set<String> previousProblems = Set.of();
-  private final LogLimit longLineWarnings = new LogLimit(Duration.ofSeconds(30));
   private final LogLimit blockedWarnings = new LogLimit(Duration.ofSeconds(30));
-  private long longLines;
   private Instant previousScan = Instant.MAX; // no scan yet
   private boolean isFirstScan = true;
   private boolean hasNews;
@@ -93,7 +92,9 @@ final class FollowedFiles implements AutoCloseable {
       Path path = real(FilePosition.path(position.path()));
       FollowedFile file = FollowedFile.of(target, position, path);
       if (!patterns.isExcluded(file.log())) {
-        FollowedLog log = log(path);
+        String name = file.log().getFileName().toString();
+        boolean isNumbered = RotatedName.unnumbered(path.getFileName().toString()).equals(name);
+        FollowedLog log = log(isNumbered ? path.resolveSibling(name) : path);
         log.files().add(file);
         log.unsettle(lastScan);
       }
@@ -111,9 +112,38 @@ final class FollowedFiles implements AutoCloseable {
   }
 
   private FollowedLog log(Path file) {
-    String stem = RotatedName.stem(file.getFileName().toString());
-    return logs.computeIfAbsent(
-        file.getParent() + "/" + stem, any -> new FollowedLog(target, file.getParent(), stem));
+    FollowedLog log = byName(file);
+    if (log == null) {
+      String stem = RotatedName.stem(file.getFileName().toString());
+      log = new FollowedLog(target, file.getParent(), stem);
+      logs.put(key(file, stem), log);
+    }
+    return log;
+  }
+
+  private static String key(Path file, String stem) {
+    return file.getParent() + "/" + stem;
+  }
+
+  /** The log to which a file of this name belongs; null if there is none yet. */
+  private FollowedLog byName(Path file) {
+    String name = file.getFileName().toString();
+    FollowedLog rotating = logs.get(key(file, RotatedName.unnumbered(name)));
+    return rotating != null && rotating.rotatesTo(name)
+        ? rotating
+        : logs.get(key(file, RotatedName.stem(name)));
+  }
+
+  /** A file stays with the log that has been reading it, whatever its name. */
+  private FollowedLog owner(ExistingFile found, Map<String, FollowedLog> known, Instant now)
+      throws IOException {
+    FollowedLog reading = known.get(found.key());
+    for (FollowedFile file : reading == null ? List.<FollowedFile>of() : reading.files()) {
+      if (file.key().equals(found.key()) && file.isStill(found, now)) {
+        return reading;
+      }
+    }
+    return byName(found.path());
   }
 
   List<FilePosition> positions() {
@@ -154,26 +184,41 @@ final class FollowedFiles implements AutoCloseable {
 
   /** Scans for files. Returns true if no file has moved and none is waiting to be opened. */
   boolean scan(Instant now) throws IOException {
+    Map<String, FollowedLog> known = new HashMap<>(); // by the keys of their files
     FollowedLog.Scan scan =
         new FollowedLog.Scan(
-            patterns, patterns.find(problems::add), now, previousScan, isFirstScan && startsAtEnd);
+            patterns,
+            patterns.find(problems::add),
+            now,
+            previousScan,
+            isFirstScan && startsAtEnd,
+            file -> owner(file, known, now));
     for (FollowedLog log : logs.values()) {
       attempt(log.directory(), () -> log.check(scan));
+      for (FollowedFile file : log.files()) {
+        known.merge(file.key(), log, (earlier, own) -> file.isGone() ? earlier : own);
+      }
     }
-    Set<String> known = new HashSet<>();
-    files().forEach(file -> known.add(file.key()));
     for (ExistingFile each : scan.matching().values()) {
-      if (!known.contains(each.key())) {
+      if (!known.containsKey(each.key())) {
         attempt(each.path(), () -> log(each.path().toRealPath()).unsettle(previousScan));
       }
     }
     Map<Path, FollowedLog.Siblings> directories = new HashMap<>(); // already scanned
-    for (FollowedLog log : logs.values()) {
-      if (!log.isSettled()) {
-        attempt(log.directory(), () -> settle(log, scan, directories));
-      }
-    }
+    logs.values().stream()
+        .filter(not(FollowedLog::isSettled))
+        .sorted(Comparator.comparing(log -> log.stem().length())) // app.log may claim app-1.log
+        .forEachOrdered(log -> attempt(log.directory(), () -> settle(log, scan, directories)));
     logs.values().removeIf(log -> log.files().isEmpty() && log.isSettled());
+    problems.addAll(unread.find(scan, logs.values()));
+    openAll();
+    previousScan = now;
+    isFirstScan = false;
+    complain();
+    return directories.isEmpty() && !isCrowded;
+  }
+
+  private void openAll() {
     room = openMax - (int) files().stream().filter(FollowedFile::isOpen).count();
     isCrowded = false;
     active.clear();
@@ -185,10 +230,6 @@ final class FollowedFiles implements AutoCloseable {
         active.add(log);
       }
     }
-    previousScan = now;
-    isFirstScan = false;
-    complain();
-    return directories.isEmpty() && !isCrowded;
   }
 
   /** Repeats the search if files are renamed while it runs. */
@@ -291,25 +332,12 @@ final class FollowedFiles implements AutoCloseable {
       if (!hasRead && file.isOpen() && (isCrowded || file.isIdle(idle))) {
         rest(file, items);
       }
-      countLongLines(file);
       return hasRead;
     } catch (IOException e) {
       attempt(file.path(), file::close);
       LOG.warn("cannot finish reading {}; retrying when it grows: {}", file.path(), e.toString());
     }
     return false;
-  }
-
-  private void countLongLines(FollowedFile file) {
-    long found = file.takeTooLong();
-    longLines += found;
-    if (found > 0 && longLineWarnings.allows(System.nanoTime())) {
-      LOG.warn(
-          "{}: a line longer than --max-line was {} ({} so far)",
-          file.path(),
-          target.options().fateOfLongLines(),
-          longLines);
-    }
   }
 
   private void rest(FollowedFile file, List<Item> items) throws IOException {

@@ -32,6 +32,7 @@ import org.slf4j.LoggerFactory;
  *   deleted       read to the end if it is open; otherwise the loss is logged
  *   truncated     read from the start; unread lines come from its copy, if there is one
  *   compressed    reading continues in the .gz with the same content
+ *   replaced      reading continues if the new file is a longer copy, as after rsync
  *   created and   found by its rotated name, between the known files
  *   rotated
  * </pre>
@@ -55,13 +56,15 @@ final class FollowedLog {
    * @param now when the scan started
    * @param previous when the previous scan started; "never" on the very first run
    * @param skipsOld whether existing content is skipped
+   * @param owners decides to which log a numbered file such as app-1.log belongs
    */
   record Scan(
       FilePatterns patterns,
       Map<String, ExistingFile> matching,
       Instant now,
       Instant previous,
-      boolean skipsOld) {
+      boolean skipsOld,
+      Owners owners) {
     /** The file's name as matched by a pattern; null if no pattern matches it. */
     Path name(ExistingFile file) {
       ExistingFile found = matching.get(file.key());
@@ -69,10 +72,16 @@ final class FollowedLog {
     }
   }
 
+  @FunctionalInterface
+  interface Owners {
+    /** Null if no log has a claim to the file. */
+    FollowedLog of(ExistingFile file) throws IOException;
+  }
+
   /**
    * The files of a directory.
    *
-   * @param logs by the common stem of their names
+   * @param logs by the stem of each log to which they may belong
    * @param files by key
    * @param changed when the directory was last changed; null if it does not exist
    */
@@ -90,8 +99,9 @@ final class FollowedLog {
         for (Path path : paths) {
           ExistingFile found = ExistingFile.at(path, LinkOption.NOFOLLOW_LINKS);
           if (found != null) {
-            String stem = RotatedName.stem(found.name());
-            siblings.logs().computeIfAbsent(stem, any -> new ArrayList<>()).add(found);
+            for (String stem : RotatedName.stems(found.name())) {
+              siblings.logs().computeIfAbsent(stem, any -> new ArrayList<>()).add(found);
+            }
             siblings.files().put(found.key(), found);
           }
         }
@@ -113,6 +123,8 @@ final class FollowedLog {
   private final Path directory;
   private final String stem;
   private final List<FollowedFile> files = new ArrayList<>();
+  private final Set<String> schemes = new HashSet<>(); // see RotatedName.scheme
+  private final Set<FollowedFile> awaited = new HashSet<>(); // they continue in copies once at rest
   private Set<FileVersion> history = Set.of(); // rotated before the log was first read
   private final Set<FileVersion> duplicates =
       new HashSet<>(); // compressed copies whose originals still exist
@@ -139,8 +151,17 @@ final class FollowedLog {
     return directory;
   }
 
+  String stem() {
+    return stem;
+  }
+
   List<FollowedFile> files() {
     return files;
+  }
+
+  /** Whether the log is known to rotate to numbered names like this one. */
+  boolean rotatesTo(String numbered) {
+    return !schemes.isEmpty() && schemes.contains(RotatedName.scheme(numbered));
   }
 
   boolean hasOpenFile() {
@@ -217,11 +238,14 @@ final class FollowedLog {
     findName(scan, there);
     isCalm = true;
     isCopied = false;
+    awaited.clear();
     Set<String> known = findKnown(scan, there);
     Set<String> unknown = findCopies(scan, there, known);
     findNew(scan, there, known, unknown);
     sort(there);
-    files.stream().filter(file -> !there.containsKey(file.key())).forEach(this::miss);
+    files.stream()
+        .filter(file -> !there.containsKey(file.key()))
+        .forEach(this::miss);
     for (int i = 0; i < files.size(); i++) {
       files.get(i).precedes(i + 1 < files.size() ? files.get(i + 1) : null);
     }
@@ -237,7 +261,7 @@ final class FollowedLog {
    */
   private Map<String, ExistingFile> there(Scan scan, Siblings siblings) throws IOException {
     Map<String, ExistingFile> family = new LinkedHashMap<>();
-    RotatedName.oldestFirst(siblings.logs().getOrDefault(stem, List.of()), stem)
+    RotatedName.oldestFirst(members(scan, siblings), stem)
         .forEach(each -> family.put(each.key(), each));
     Map<String, ExistingFile> there = new LinkedHashMap<>();
     for (FollowedFile file : List.copyOf(files)) {
@@ -255,10 +279,51 @@ final class FollowedLog {
     return there;
   }
 
+  /** The files whose names belong to this log. */
+  private List<ExistingFile> members(Scan scan, Siblings siblings) throws IOException {
+    List<ExistingFile> named = siblings.logs().getOrDefault(stem, List.of());
+    if (named.stream().anyMatch(each -> !hasStem(each) && !rotatesTo(each.name()))) {
+      for (FollowedFile file : files) {
+        ExistingFile text = file.isGone() ? null : findText(file, named, scan, siblings);
+        if (text != null && !hasStem(text) && named.contains(text)) {
+          schemes.add(RotatedName.scheme(text.name()));
+        }
+      }
+    }
+    List<ExistingFile> members = new ArrayList<>();
+    for (ExistingFile each : named) {
+      if (!RotatedName.isNumbered(each.name()) || equals(scan.owners().of(each))) {
+        members.add(each);
+      }
+    }
+    return members;
+  }
+
+  private boolean hasStem(ExistingFile file) {
+    return RotatedName.stem(file.name()).equals(stem);
+  }
+
+  /** Where a file's text is now, preferably under an unambiguous name; null if it is gone. */
+  private ExistingFile findText(
+      FollowedFile file, List<ExistingFile> named, Scan scan, Siblings siblings)
+      throws IOException {
+    ExistingFile same = siblings.files().get(file.key());
+    if (same != null && file.isStill(same, scan.now())) {
+      return same;
+    }
+    ExistingFile copy = null;
+    for (ExistingFile each : named) {
+      if ((copy == null || hasStem(each)) && isCopy(each, file)) {
+        copy = each;
+      }
+    }
+    return copy;
+  }
+
   private void findName(Scan scan, Map<String, ExistingFile> there) {
     for (String key : there.keySet()) {
       ExistingFile matching = scan.matching().get(key);
-      if (matching != null && !RotatedName.isRotated(matching.name())) {
+      if (matching != null && !isRotated(matching)) {
         name = matching.path();
       }
     }
@@ -299,14 +364,18 @@ final class FollowedLog {
       if (known.contains(each.key()) || isBeingCompressed(scan, each, names)) {
         continue;
       }
-      FollowedFile original = original(each, there);
+      boolean mayBeUpdate = others.stream().noneMatch(this::isRotatedSince);
+      FollowedFile original = original(each, there, mayBeUpdate);
       if (original == null) {
         others.add(each);
-      } else {
-        known.add(each.key());
-        if (isAtRest(original)) {
-          see(replace(original, original.continuedIn(each)), each, scan);
-        }
+        continue;
+      }
+      known.add(each.key());
+      if (original.isAt(each.path()) && !original.isBehind()) {
+        original.stop(); // otherwise the new lines would wait for --close-idle
+      }
+      if (isAtRest(original)) {
+        see(replace(original, original.continuedIn(each)), each, scan);
       }
     }
     Set<String> unknown = new HashSet<>();
@@ -349,7 +418,10 @@ final class FollowedLog {
   /** Reading switches to a copy only after all lines read from the original have been stored. */
   private boolean isAtRest(FollowedFile original) {
     boolean isAtRest = !original.isOpen() && original.isStored();
-    isCalm &= isAtRest;
+    if (!isAtRest) {
+      isCalm = false;
+      awaited.add(original);
+    }
     return isAtRest;
   }
 
@@ -372,7 +444,7 @@ final class FollowedLog {
         unwanted.add(FileVersion.of(each));
         LOG.warn("skipping {}: .gz is the only supported compression format", each.path());
       } else {
-        FollowedFile file = FollowedFile.create(target, each, name);
+        FollowedFile file = FollowedFile.create(target, each, rotatedFrom(each));
         see(file, each, scan);
         if (scan.skipsOld()) {
           file.skip(each);
@@ -387,7 +459,7 @@ final class FollowedLog {
   /** Also checks the path by which a pattern reaches the directory, which may contain links. */
   private boolean isExcluded(Scan scan, ExistingFile file) {
     return scan.patterns().isExcluded(file.path())
-        || scan.patterns().isExcluded(name.resolveSibling(file.path().getFileName()));
+        || scan.patterns().isExcluded(rotatedFrom(file).resolveSibling(file.path().getFileName()));
   }
 
   /** Sorts the existing files by age; missing files keep their positions in the list. */
@@ -453,9 +525,13 @@ final class FollowedLog {
     return false;
   }
 
-  /** The known file that was copied or renamed to this file; null if there is none. */
-  private FollowedFile original(ExistingFile found, Map<String, ExistingFile> there)
-      throws IOException {
+  /**
+   * The known file that was copied or renamed to this file; null if there is none.
+   *
+   * @param mayBeUpdate false after a rotation, whose new file may begin like the previous one
+   */
+  private FollowedFile original(
+      ExistingFile found, Map<String, ExistingFile> there, boolean mayBeUpdate) throws IOException {
     FollowedFile best = null;
     for (FollowedFile file : files) {
       boolean mayBe =
@@ -463,8 +539,10 @@ final class FollowedLog {
               ? !file.isGone()
                   || (FileText.isCompressed(found.path())
                       && !history.contains(FileVersion.of(found)))
-              : file.hasInodeOf(found); // its device number has changed since the last run
+              : file.hasInodeOf(found) // its device number has changed since the last run
+                  || (mayBeUpdate && !file.isGone() && file.isAt(found.path()));
       if (mayBe
+          && (isRotated(found) || !awaited.contains(file))
           && !there.containsKey(file.key())
           && (best == null || file.fingerprint().length() > best.fingerprint().length())
           && isCopy(found, file)) {
@@ -485,8 +563,22 @@ final class FollowedLog {
     return RotatedName.mayBeCopy(found.name(), file.path().getFileName().toString());
   }
 
-  private static boolean isRotated(ExistingFile file) {
-    return RotatedName.isRotated(file.name());
+  private boolean isRotated(ExistingFile file) {
+    return RotatedName.isRotated(file.name()) || (!hasStem(file) && rotatesTo(file.name()));
+  }
+
+  /**
+   * The matching name from which a file was rotated; null if there is none. If all names have
+   * dates, that is app-2026-12-19.log for app-2026-12-19.log.1.
+   */
+  private Path rotatedFrom(ExistingFile found) {
+    return name != null
+        ? name
+        : files.stream()
+            .map(FollowedFile::log)
+            .filter(log -> found.name().startsWith(log.getFileName() + "."))
+            .findFirst()
+            .orElse(null);
   }
 
   private FollowedFile replace(FollowedFile file, FollowedFile other) {
@@ -500,7 +592,7 @@ final class FollowedLog {
    */
   private boolean isRotatedSince(ExistingFile found) {
     Instant written = found.attributes().lastModifiedTime().toInstant();
-    return name != null
+    return rotatedFrom(found) != null
         && isRotated(found)
         && !isHistory(found)
         && !written.isBefore(since.minus(ExistingFile.TICK));
@@ -517,7 +609,7 @@ final class FollowedLog {
     }
     isCalm = false;
     file.miss();
-    if (file.isMissing() && !file.isOpen() && file.isStored()) {
+    if (file.isMissing() && !awaited.contains(file) && !file.isOpen() && file.isStored()) {
       if (file.mayBeLost()) {
         long unread = file.unreadBytes();
         LOG.warn(

@@ -1,54 +1,84 @@
 package io.herald.tools.source;
+import java.util.stream.Stream;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.common.text.TextFile;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.util.Arrays;
 
 /**
- * Finds line endings in a file's encoding, and converts lines to UTF-8.
+ * Finds line endings in a text's encoding, and converts lines to UTF-8.
  *
- * @param charset null if lines pass through unchanged
+ * @param charset null if lines pass through unchanged, even if they are not valid UTF-8
+ * @param carriageReturn null if the input is not text, so that only the delimiter is removed
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record LineEncoding(Charset charset, byte[] lineFeed) {
-  private static final LineEncoding UNCHANGED = new LineEncoding(null, new byte[] {'\n'});
+record LineEncoding(Charset charset, byte[] lineFeed, byte[] carriageReturn) {
+  /** The number of bytes at the start of a text that determine its encoding. */
+  static final int MARK_BYTES = 3;
+
   private static final byte[] BYTE_ORDER_MARK = "\uFEFF".getBytes(UTF_8);
 
   /**
-   * The encoding of a file.
+   * The encoding of a text that starts with {@code first}. A byte order mark takes precedence.
    *
-   * @param named the configured charset; null passes the bytes through as UTF-8
-   * @param first the file's first bytes, which distinguish big-endian from little-endian UTF-16;
-   *     the default is little-endian
+   * @param named null if the user has named none; UTF-16 and UTF-32 are little-endian, as on
+   *     Windows
    */
   static LineEncoding of(Charset named, byte[] first) {
-    if (named == null) {
-      return UNCHANGED;
-    }
-    Charset exact = named;
-    if (named.name().equals("UTF-16") || named.name().equals("UTF-32")) {
-      boolean isHighFirst =
-          first.length > 1
-              && (first[0] == 0 || (first[0] == (byte) 0xFE && first[1] == (byte) 0xFF));
-      exact = Charset.forName(named.name() + (isHighFirst ? "BE" : "LE"));
-    }
-    return new LineEncoding(exact, "\n".getBytes(exact));
+    TextFile.Encoding marked = TextFile.encoding(first);
+    // The mark of UTF-32LE begins with that of UTF-16LE.
+    boolean isNamed = named != null && (marked.markBytes() == 0 || named.name().contains("UTF-32"));
+    Charset exact =
+        isNamed
+            ? Charset.forName(named.name().replaceFirst("^UTF-(16|32)$", "$0LE"))
+            : marked.charset();
+    return new LineEncoding(
+        exact.equals(UTF_8) ? null : exact, "\n".getBytes(exact), "\r".getBytes(exact));
   }
 
-  /**
-   * Converts a line to UTF-8. With an explicit encoding, also removes a trailing carriage return.
-   */
-  byte[] utf8(byte[] line, boolean isFirst) {
-    int mark = BYTE_ORDER_MARK.length;
-    if (charset == null) {
-      boolean hasMark =
-          isFirst && line.length >= mark && Arrays.equals(line, 0, mark, BYTE_ORDER_MARK, 0, mark);
-      return hasMark ? Arrays.copyOfRange(line, mark, line.length) : line;
+  static LineEncoding binary(byte delimiter) {
+    return new LineEncoding(null, new byte[] {delimiter}, null);
+  }
+
+  /** The size of the smallest character. */
+  int unit() {
+    return lineFeed.length;
+  }
+
+  /** Reads whole characters, unless the stream ends; returns 0 at its end. */
+  int read(InputStream in, byte[] bytes, int from) throws IOException {
+    int count = from > 0 ? from : Math.max(0, in.read(bytes));
+    return count + in.readNBytes(bytes, count, Math.floorMod(-count, unit()));
+  }
+
+  /** Whether these two characters are adjacent parts of a line, not its ending or free space. */
+  boolean areInLine(byte[] two) {
+    int unit = unit();
+    if (two.length < 2 * unit || Arrays.equals(two, 0, unit, lineFeed, 0, unit)) {
+      return false;
     }
-    String text = new String(line, charset);
-    int from = isFirst && text.startsWith("\uFEFF") ? 1 : 0;
-    int to = text.endsWith("\r") ? text.length() - 1 : text.length();
-    return text.substring(from, to).getBytes(UTF_8);
+    byte[] second = Arrays.copyOfRange(two, unit, 2 * unit);
+    return Stream.of(lineFeed, carriageReturn, new byte[unit])
+        .noneMatch(end -> Arrays.equals(end, second));
+  }
+
+  /** Converts a line. Any line may start with a byte order mark, if files were joined. */
+  byte[] utf8(byte[] line) throws CharacterCodingException {
+    byte[] text =
+        charset == null
+            ? line
+            : charset.newDecoder().decode(ByteBuffer.wrap(line)).toString().getBytes(UTF_8);
+    int mark = BYTE_ORDER_MARK.length;
+    boolean hasMark =
+        carriageReturn != null
+            && text.length >= mark
+            && Arrays.equals(text, 0, mark, BYTE_ORDER_MARK, 0, mark);
+    return hasMark ? Arrays.copyOfRange(text, mark, text.length) : text;
   }
 }

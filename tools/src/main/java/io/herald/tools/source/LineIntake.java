@@ -1,4 +1,9 @@
 package io.herald.tools.source;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.Comparator;
+import java.util.Set;
 
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
@@ -26,17 +31,25 @@ final class LineIntake {
   private final Rejects rejects;
   private final String run = randomId();
   private final AtomicLong count = new AtomicLong();
+  private final Set<Batch> pending = ConcurrentHashMap.newKeySet();
+  private final boolean failsOnRejects;
 
   /**
-   * Creates an intake; {@code name} identifies the source in log messages, such as "standard
-   * input".
+   * Creates an intake.
+   *
+   * @param name the input, such as "stdin"
+   * @param delimiter ends each line in the rejects file
+   * @param failsOnRejects whether the pipe fails in the end even if its rejected lines were saved
    */
-  LineIntake(String name, LineOptions options, Feed feed) throws IOException {
+  LineIntake(String name, LineOptions options, byte delimiter, boolean failsOnRejects, Feed feed)
+      throws IOException {
     this.name = name;
     this.feed = feed;
+    this.failsOnRejects = failsOnRejects;
     this.rank = options.rank();
     this.window = options.window();
-    this.rejects = options.rejects();
+    this.rejects =
+        new Rejects(options.rejectsFile(), Rejects.defaultFile(name), delimiter, feed::fail);
   }
 
   /** A random ID of 16 hex digits. */
@@ -55,68 +68,106 @@ final class LineIntake {
     return window.awaitRoom();
   }
 
-  /** Creates an item with {@code line} as its body. The line is saved if the item is rejected. */
-  Item item(String topic, byte[] line) {
+  /**
+   * Creates an item.
+   *
+   * @param line as it was read, which is saved if the item is rejected
+   */
+  Item item(String topic, byte[] body, byte[] line) {
     long number = count.incrementAndGet();
     String id = run + "-" + Long.toHexString(number);
-    return new Item(topic, id, now(), 1, line, new Line(number, line));
+    return new Item(topic, id, now(), 1, body, new Line(number, line, body.length));
   }
 
   /** Rejects a line that cannot be converted to an item. */
-  void reject(byte[] line, String reason) {
+  void reject(Rejects.Content line, String reason) {
     reject(count.incrementAndGet(), line, reason);
   }
 
-  private void reject(long number, byte[] line, String reason) {
-    if (!rejects.keep("line " + number + " of " + name, line, reason)) {
-      feed.fail(new IOException("not all lines of " + name + " could be stored: " + reason));
+  private void reject(long number, Rejects.Content line, String reason) {
+    if (rejects.keep("line " + number + " of " + name, line, reason) && failsOnRejects) {
+      feed.fail(
+          new IOException(
+              "not all lines of %s could be stored: %s; they are in %s"
+                  .formatted(name, reason, rejects.file())));
     }
   }
 
   /** Moves the items to the feed, and leaves the list empty. */
   void drain(List<Item> items) {
     if (!items.isEmpty()) {
+      Batch batch = new Batch(items.stream().map(item -> (Line) item.receipt()).toList());
+      pending.add(batch);
       window.add(items.size(), items.stream().mapToLong(item -> item.body().length).sum());
       feed.offer(rank, List.copyOf(items));
       items.clear();
     }
   }
 
+  /** Lines are tracked in batches, because a set of all lines would slow each of them down. */
+  private static final class Batch {
+    private final List<Line> lines;
+    private final AtomicInteger left;
+
+    Batch(List<Line> lines) {
+      this.lines = lines;
+      this.left = new AtomicInteger(lines.size());
+      lines.forEach(line -> line.batch = this);
+    }
+  }
+
   private final class Line implements Receipt {
     private final long number;
-    private final byte[] line; // as read, before any steps
+    private final int length;
+    private final AtomicReference<byte[]> line; // null once it has an outcome
+    private Batch batch;
 
-    Line(long number, byte[] line) {
+    Line(long number, byte[] line, int length) {
       this.number = number;
-      this.line = line;
+      this.line = new AtomicReference<>(line);
+      this.length = length;
     }
 
     @Override
     public void stored() {
-      window.remove(line.length);
+      if (line.getAndSet(null) != null) {
+        release();
+      }
     }
 
     @Override
     public void rejected(String reason) {
-      reject(number, line, reason);
-      stored();
+      byte[] bytes = line.getAndSet(null);
+      if (bytes != null) {
+        reject(number, out -> out.write(bytes), reason);
+        release();
+      }
     }
 
     @Override
     public void abandoned(String reason) {
       rejected(reason);
     }
+
+    private void release() {
+      if (batch.left.decrementAndGet() == 0) {
+        pending.remove(batch);
+      }
+      window.remove(length);
+    }
   }
 
-  /** Stops accepting lines, and returns when all are stored. */
+  /** Stops accepting lines, and returns when all are stored or, after the timeout, saved. */
   void close(Duration timeout) {
     window.close();
     try {
-      int left = window.awaitEmpty(timeout);
-      if (left > 0) {
-        LOG.error("{} lines of {} were not stored", left, name);
+      if (window.awaitEmpty(timeout) > 0) {
+        pending.stream()
+            .flatMap(batch -> batch.lines.stream())
+            .sorted(Comparator.comparingLong(line -> line.number))
+            .forEachOrdered(line -> line.rejected("the pipe ended before the output accepted it"));
       }
-      rejects.close();
+      rejects.end();
     } catch (IOException e) {
       LOG.error("rejected lines may be lost: {}", e.toString());
     } catch (InterruptedException e) {

@@ -1,7 +1,5 @@
 package io.herald.tools.source;
 
-import java.util.Map;
-
 /** Joins related lines into messages. */
 interface LineJoiner {
   /**
@@ -18,9 +16,4 @@ interface LineJoiner {
 
   /** The offset of the first pending line. */
   long from();
-
-  /** The headers of the message currently being passed to {@code records}. */
-  default Map<String, String> headers() {
-    return Map.of();
-  }
 }

@@ -1,6 +1,5 @@
 package io.herald.tools.source;
 
-import java.io.IOException;
 import java.nio.file.Path;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -8,13 +7,6 @@ import picocli.CommandLine.Option;
 /** The options of all inputs that read lines. */
 final class LineOptions {
   private static final int LINES_BEHIND = 10;
-  private static final int ARRAY_MAX = Integer.MAX_VALUE - 8;
-
-  /** What happens to lines longer than --max-line; skipped ones are counted in the log. */
-  enum LongLines {
-    TRUNCATE,
-    SKIP
-  }
 
   @Mixin private RankOption rank;
 
@@ -32,27 +24,15 @@ final class LineOptions {
       description = "Maximum total size of these lines (default: ${DEFAULT-VALUE}).")
   private long bytesMax;
 
-  @Option(
-      names = "--max-line",
-      paramLabel = "BYTES",
-      defaultValue = "1048576",
-      description = {
-        "Maximum size of a line, like nsqd's --max-msg-size (default: ${DEFAULT-VALUE}).",
-        "Steps such as add and encode make lines longer, so allow some headroom."
-      })
-  private int lineMax;
-
-  @Option(
-      names = "--long-lines",
-      paramLabel = "truncate|skip",
-      defaultValue = "TRUNCATE",
-      description = "Whether to truncate or skip longer lines (default: truncate).")
-  private LongLines longLines;
+  @Mixin private LineLimit.Options limits;
 
   @Option(
       names = "--rejects",
       paramLabel = "FILE",
-      description = "File for lines that a step or the output rejects permanently.")
+      description = {
+        "File for lines that cannot be delivered.",
+        "The default is POSITIONS.rejects, or a new file in the working directory."
+      })
   private Path rejects;
 
   int rank() {
@@ -68,32 +48,13 @@ final class LineOptions {
     return (long) LINES_BEHIND * linesMax;
   }
 
-  LineBuffer buffer() {
-    return buffer(1, 0);
+  LineLimit.Options limits() {
+    return limits;
   }
 
-  /**
-   * A buffer for lines with {@code unit} bytes per character.
-   *
-   * @param least the minimum capacity, for formats that add overhead to the program's line
-   */
-  LineBuffer buffer(int unit, int least) {
-    long most = Math.max(least, (long) unit * lineMax);
-    return new LineBuffer((int) Math.min(ARRAY_MAX, most), longLines == LongLines.TRUNCATE);
-  }
-
-  /** The word for log messages: "truncated" or "skipped". */
-  String fateOfLongLines() {
-    return longLines == LongLines.TRUNCATE ? "truncated" : "skipped";
-  }
-
-  /** The file for rejected lines; null if they are not saved. */
+  /** The file for rejected lines; null if the user has named none. */
   Path rejectsFile() {
     return rejects;
-  }
-
-  Rejects rejects() throws IOException {
-    return new Rejects(rejects);
   }
 
   /** The priority of an input. */

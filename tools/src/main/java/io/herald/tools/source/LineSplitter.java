@@ -20,7 +20,6 @@ final class LineSplitter {
   private final LineBuffer buffer;
   private long lineFrom;
   private long at;
-  private boolean skips;
   private byte[] carriageReturn; // null if it is an ordinary character
   private boolean hasReturn; // held back, because it may be part of the line ending
 
@@ -41,16 +40,11 @@ final class LineSplitter {
     return this;
   }
 
-  /** Skips up to the next delimiter: the rest of a line that began earlier. */
-  void skipRestOfLine() {
-    skips = true;
-  }
-
-  /** Adds {@code length} bytes, which must end on a character boundary. */
+  /** Adds {@code length} bytes, which end on a character boundary unless they are the last. */
   void add(byte[] bytes, int length, Lines lines) {
     int unit = delimiter.length;
     int from = 0;
-    for (int i = 0; i < length; i += unit) {
+    for (int i = 0; i + unit <= length; i += unit) {
       if (bytes[i] == delimiter[0]
           && (unit == 1 || Arrays.equals(bytes, i, i + unit, delimiter, 0, unit))) {
         collect(bytes, from, i);
@@ -70,7 +64,7 @@ final class LineSplitter {
         buffer.add(carriageReturn, 0, unit);
       }
       hasReturn =
-          carriageReturn != null && Arrays.equals(bytes, to - unit, to, carriageReturn, 0, unit);
+          carriageReturn != null && to - from >= unit && Arrays.equals(bytes, to - unit, to, carriageReturn, 0, unit);
       buffer.add(bytes, from, hasReturn ? to - unit : to);
     }
   }
@@ -79,10 +73,9 @@ final class LineSplitter {
   void end(Lines lines) {
     boolean isEmpty = buffer.isEmpty();
     byte[] line = buffer.take();
-    if (!skips && !isEmpty) {
+    if (!isEmpty) {
       lines.add(lineFrom, at, line);
     }
-    skips = false;
     hasReturn = false;
     lineFrom = at;
   }

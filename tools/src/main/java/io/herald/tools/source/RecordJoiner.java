@@ -13,6 +13,7 @@ final class RecordJoiner implements LineJoiner {
 
   private final Predicate<String> first;
   private final int linesMax;
+  private final LineLimit limit;
   private final LineBuffer buffer;
   private int lines;
   private long from;
@@ -23,12 +24,13 @@ final class RecordJoiner implements LineJoiner {
    *
    * @param first whether a line starts a record; called once per line, in order
    * @param linesMax the maximum number of lines per record; further lines start the next record
-   * @param buffer truncates or skips records that are too long
+   * @param limit applies to the records, and holds any line that was too long by itself
    */
-  RecordJoiner(Predicate<String> first, int linesMax, LineBuffer buffer) {
+  RecordJoiner(Predicate<String> first, int linesMax, LineLimit limit) {
     this.first = first;
     this.linesMax = linesMax;
-    this.buffer = buffer;
+    this.limit = limit;
+    this.buffer = limit.buffer();
   }
 
   @Override
@@ -40,21 +42,33 @@ final class RecordJoiner implements LineJoiner {
   void add(
       long lineFrom, long lineNext, byte[] line, boolean isAfterGap, LineSplitter.Lines records) {
     if (line == null) {
-      end(records);
-      records.add(lineFrom, lineNext, null);
+      try (LongLine whole = limit.take()) {
+        if (whole == null) {
+          end(records);
+          records.add(lineFrom, lineNext, null);
+        } else { // its record must not be delivered without it
+          begin(whole.head(), lineFrom, lineNext, isAfterGap, records);
+          buffer.add(whole);
+        }
+      }
     } else if (line.length > 0) {
-      if (first.test(new String(line, UTF_8)) || lines == linesMax) {
-        end(records);
-      }
-      if (lines == 0) {
-        from = lineFrom;
-      } else {
-        buffer.add(LINE_FEEDS, 0, isAfterGap ? 2 : 1);
-      }
+      begin(new String(line, UTF_8), lineFrom, lineNext, isAfterGap, records);
       buffer.add(line, 0, line.length);
-      next = lineNext;
-      lines++;
     }
+  }
+
+  private void begin(
+      String line, long lineFrom, long lineNext, boolean isAfterGap, LineSplitter.Lines records) {
+    if (first.test(line) || lines == linesMax) {
+      end(records);
+    }
+    if (lines == 0) {
+      from = lineFrom;
+    } else {
+      buffer.add(LINE_FEEDS, 0, isAfterGap ? 2 : 1);
+    }
+    next = lineNext;
+    lines++;
   }
 
   @Override

@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.nio.charset.Charset;
 
 import com.google.re2j.Pattern;
 import java.time.Duration;
@@ -10,7 +11,7 @@ import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 
-/** The options that join lines into one message. */
+/** The options that decode lines and join them into one message. */
 final class RecordOptions {
   private static final String STACK_TRACES = "";
 
@@ -54,8 +55,26 @@ final class RecordOptions {
       description = "Deliver a pending message after this long without a new line (default: 2s).")
   private Duration timeout;
 
-  /** Joins lines in {@code buffer}; null if each line is a message. */
-  RecordJoiner joiner(LineBuffer buffer) {
+  @Option(
+      names = "--encoding",
+      paramLabel = "NAME",
+      description = {
+        "Convert lines from this encoding, such as UTF-16LE or ISO-8859-1, to UTF-8.",
+        "By default, only UTF-16 with a byte order mark is converted."
+      })
+  private Charset encoding;
+
+  /** The encoding of a text that starts with these bytes. */
+  LineEncoding encoding(byte[] first) {
+    return LineEncoding.of(encoding, first);
+  }
+
+  boolean hasEncoding() {
+    return encoding != null;
+  }
+
+  /** Null if each line is a message. */
+  RecordJoiner joiner(LineLimit limit) {
     if (first == null) {
       return null;
     }
@@ -63,7 +82,7 @@ final class RecordOptions {
         first.pattern().equals(STACK_TRACES)
             ? new StackTraces()
             : line -> first.matcher(line).find();
-    return new RecordJoiner(begins, linesMax, buffer);
+    return new RecordJoiner(begins, linesMax, limit);
   }
 
   /** How long to wait for a continuation line before the last message is flushed. */

@@ -1,84 +1,151 @@
 package io.herald.tools.source;
 
+import static java.nio.file.StandardOpenOption.APPEND;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import io.herald.common.file.FileStatus;
+import io.herald.common.file.FileSupport;
 import io.herald.common.file.PrivateFiles;
 import io.herald.common.retry.LogLimit;
+import java.io.BufferedOutputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.io.OutputStream;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes permanently rejected lines to a file. These lines still contain the fields that steps were
- * supposed to remove or encrypt, so a new file is readable only by its owner.
+ * Appends the lines that an input cannot deliver to a file. These lines still contain the fields
+ * that steps were supposed to remove or encrypt, so a new file is readable only by its owner. The
+ * file is opened for each line, so that its reader may move it away. Thread-safe.
  */
-final class Rejects implements AutoCloseable {
+final class Rejects {
   private static final Logger LOG = LoggerFactory.getLogger(Rejects.class);
 
-  private final Path file;
-  private final FileChannel channel;
-  private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
-  private final LogLimit rejections = new LogLimit(Duration.ofSeconds(30));
-  private long count; // guarded by this
+  /** A file that the user has not asked for must not fill the disk. */
+  static final long DEFAULT_BYTES_MAX = 1L << 30;
 
-  /** Opens the file. With null, rejected lines are only counted and logged. */
-  Rejects(Path file) throws IOException {
-    this.file = file;
-    this.channel =
-        file == null
-            ? null
-            : PrivateFiles.open(file, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
+  /** A line, which may be too long for the heap. */
+  @FunctionalInterface
+  interface Content {
+    void writeTo(OutputStream out) throws IOException;
   }
 
-  boolean areWanted() {
-    return channel != null;
+  private final boolean isDefault;
+  private final byte delimiter;
+  private final Consumer<IOException> losses;
+  private final LogLimit failures = new LogLimit(Duration.ofSeconds(30));
+  private final LogLimit rejections = new LogLimit(Duration.ofSeconds(30));
+  private Path file;
+  private long count;
+  private boolean isDirty;
+
+  /**
+   * Creates a named file at once, to report a wrong name early, and a default one when needed.
+   *
+   * @param named null to use {@code byDefault}
+   * @param losses is told of each line that cannot be saved
+   */
+  Rejects(Path named, Path byDefault, byte delimiter, Consumer<IOException> losses)
+      throws IOException {
+    this.isDefault = named == null;
+    this.file = isDefault ? byDefault : named;
+    this.delimiter = delimiter;
+    this.losses = losses;
+    if (!isDefault) {
+      open().close();
+    }
+  }
+
+  /** A new name in the working directory, so that an earlier file can safely be piped in again. */
+  static Path defaultFile(String input) {
+    String time = Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
+    String unique = LineIntake.randomId().substring(0, 4);
+    return Path.of("herald-%s-%s-%s.rejects".formatted(input, time, unique)).toAbsolutePath();
+  }
+
+  synchronized Path file() {
+    return file;
   }
 
   /** Writes a line and returns whether it was saved. {@code what} describes the line in the log. */
-  synchronized boolean keep(String what, byte[] line, String reason) {
-    boolean isKept = channel != null && isWritten(line);
-    if (rejections.allows(System.nanoTime())) {
-      String whyNot = channel == null ? "use --rejects=FILE to keep such lines" : "cannot save it";
-      String saved = isKept ? "saved it to " + file : whyNot;
-      String earlier = count == 0 ? "" : " (" + count + " before it)";
-      LOG.warn("permanently rejected {}: {}; {}{}", what, reason, saved, earlier);
-    }
+  synchronized boolean keep(String what, Content line, String reason) {
     count++;
-    return isKept;
-  }
-
-  private boolean isWritten(byte[] line) {
-    ByteBuffer bytes = ByteBuffer.allocate(line.length + 1).put(line).put((byte) '\n').flip();
     try {
-      while (bytes.hasRemaining()) {
-        channel.write(bytes);
-      }
-      return true;
+      append(line);
     } catch (IOException e) {
-      if (warnings.allows(System.nanoTime())) {
-        LOG.error("{} cannot be written: {}", file, e.toString());
+      String problem =
+          "rejected %s: %s; cannot save it to %s: %s".formatted(what, reason, file, e);
+      if (failures.allows(System.nanoTime())) {
+        LOG.error("{}", problem);
       }
+      losses.accept(new IOException(problem, e));
       return false;
     }
+    if (rejections.allows(System.nanoTime())) {
+      LOG.warn("rejected {}: {}; saved it to {} ({} so far)", what, reason, file, count);
+    }
+    return true;
   }
 
+  private void append(Content line) throws IOException {
+    try (FileChannel channel = open()) {
+      long size = channel.size();
+      if (isDefault && size >= DEFAULT_BYTES_MAX) {
+        throw new IOException("it has reached 1 GiB; move it away, or use --rejects");
+      }
+      try {
+        OutputStream out = new BufferedOutputStream(Channels.newOutputStream(channel));
+        line.writeTo(out);
+        out.write(delimiter);
+        out.flush();
+        isDirty = true;
+      } catch (IOException e) {
+        if (channel.size() > size) {
+          channel.truncate(size); // a part of the line would look like a line
+        }
+        throw e;
+      }
+    }
+  }
+
+  private FileChannel open() throws IOException {
+    try {
+      return PrivateFiles.open(file, CREATE, APPEND);
+    } catch (FileSystemException e) {
+      if (!isDefault || count > 1) {
+        throw e;
+      }
+      // The working directory of a service is usually read-only.
+      file = PrivateFiles.temporaryDirectory().resolve(file.getFileName());
+      return PrivateFiles.open(file, CREATE, APPEND);
+    }
+  }
+
+  /** Makes the saved lines durable. */
   synchronized void sync() throws IOException {
-    if (channel != null) {
-      channel.force(false);
+    if (isDirty && FileStatus.isRegularFile(file)) {
+      try (FileChannel channel = FileChannel.open(file, WRITE)) {
+        channel.force(false);
+      }
+      FileSupport.syncDirectory(file.toRealPath().getParent());
     }
+    isDirty = false;
   }
 
-  @Override
-  public synchronized void close() throws IOException {
-    if (count > 1) { // not every rejected line was logged
-      LOG.warn("{} lines were rejected in total", count);
+  /** Syncs, and logs the total, because not every rejected line was logged. */
+  synchronized void end() throws IOException {
+    if (count > 1) {
+      LOG.warn("{} lines were rejected in total; see {}", count, file);
     }
-    if (channel != null) {
-      channel.force(false);
-      channel.close();
-    }
+    sync();
   }
 }

@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.util.stream.Stream;
 
 import java.util.Collection;
 import java.util.Comparator;
@@ -43,7 +44,7 @@ final class RotatedName {
               "|",
               "[._-](?:\\d{4}[-.]?\\d\\d[-.]?\\d\\d|%s)%s(?=%s)"
                   .formatted(DAY_FIRST, REST, EXTENSION),
-              "(?:[._-]|(?<=^\\D{0,99}))(?:%s|%s(?!\\d))%s(?=%s)"
+              "(?:[._-]|(?=20)(?<=^\\D{0,99}))(?:%s|%s(?!\\d))%s(?=%s)"
                   .formatted(DAY, MONTH, REST, EXTENSION),
               "[._-]%s%s(?=[._-])".formatted(DAY, REST),
               "^%s%s[._-]".formatted(DAY, REST),
@@ -80,6 +81,15 @@ final class RotatedName {
   /** The stem of the log from which the file may have been rotated: app.log for app-1.log.gz. */
   static String unnumbered(String name) {
     return COUNTER.matcher(stem(name)).replaceFirst("");
+  }
+
+  /** The stems of the one or two logs to which a file may belong. */
+  static List<String> stems(String name) {
+    return Stream.of(stem(name), unnumbered(name)).distinct().toList();
+  }
+
+  static boolean isNumbered(String name) {
+    return COUNTER.matcher(stem(name)).find();
   }
 
   /**

@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.util.Arrays;
 
 import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Feed;
@@ -25,12 +26,13 @@ import picocli.CommandLine.TypeConversionException;
 
 /**
  * Turns each line of standard input into a message. The pipe ends at end of input, and fails if a
- * line is lost.
+ * line is not stored, unless it is in the file that {@code --rejects} names.
  */
 @Command(name = "stdin", description = "Read messages from standard input, one per line.")
 public final class StdinInput implements Input {
   private static final Logger LOG = LoggerFactory.getLogger(StdinInput.class);
   private static final int READ_BYTES = 64 << 10;
+  private static final long TIMER_MILLIS_MIN = 10;
 
   private final InputStream in;
 
@@ -46,16 +48,19 @@ public final class StdinInput implements Input {
   @Option(
       names = "--delimiter",
       paramLabel = "BYTE",
-      defaultValue = "\\n",
       converter = Delimiter.class,
-      description = "Character that ends a line: \\n, \\r, \\t or \\0 (default: \\n).")
-  private byte delimiter;
+      description = {
+        "Byte that ends a message, such as \\0 or \\n; all other bytes are kept.",
+        "By default, the input is text whose lines end with LF or CRLF."
+      })
+  private Byte delimiter;
 
   @Mixin private RecordOptions records;
 
   private LineIntake intake;
-  private RecordJoiner joiner; // null if each line is a message
-  private final List<Item> items = new ArrayList<>(); // guarded by this, as is the joiner
+  private LineReader reader; // null before the first bytes and after the last
+  private final List<Item> items = new ArrayList<>(); // guarded by this, as is the reader
+  private final Messages messages = new Messages(true);
   private volatile long lastReadNanos;
 
   public StdinInput() {
@@ -69,31 +74,38 @@ public final class StdinInput implements Input {
   @Override
   public void check() {
     PartOptions.require(TopicName.isValid(topic), "--topic " + topic + " is invalid");
+    PartOptions.require(
+        delimiter == null || !records.hasEncoding(), "use either --delimiter or --encoding");
   }
 
   @Override
   public void start(Feed feed) throws IOException {
-    intake = new LineIntake("standard input", options, feed);
+    byte end = delimiter == null ? (byte) '\n' : delimiter;
+    intake = new LineIntake("stdin", options, end, options.rejectsFile() == null, feed);
     Thread thread = new Thread(() -> run(feed), "herald-stdin");
     thread.setDaemon(true); // a read cannot be interrupted
     thread.start();
   }
 
   private void run(Feed feed) {
-    LineBuffer buffer = options.buffer();
-    LineBuffer texts = options.buffer();
-    LineSplitter splitter = new LineSplitter(new byte[] {delimiter}, buffer, 0);
-    joiner = records.joiner(texts);
-    Timer timer = joiner == null ? null : endQuietRecords();
+    Timer timer = endQuietRecords();
     try {
       byte[] bytes = new byte[READ_BYTES];
-      int count;
-      while (intake.awaitRoom() && (count = in.read(bytes)) >= 0) {
+      int count = Math.max(0, in.read(bytes));
+      if (count > 0 && bytes[0] < 0) { // a byte order mark may arrive in parts
+        count += in.readNBytes(bytes, count, Math.max(0, LineEncoding.MARK_BYTES - count));
+      }
+      LineEncoding encoding = begin(Arrays.copyOf(bytes, count));
+      count = count == 0 ? 0 : encoding.read(in, bytes, count);
+      while (count > 0) {
         int length = count;
         lastReadNanos = System.nanoTime();
-        offer(() -> splitter.add(bytes, length, this::addLine));
+        offer(() -> reader.add(bytes, length, messages));
+        count = intake.awaitRoom() ? encoding.read(in, bytes, 0) : -1;
       }
-      offer(() -> splitter.end(this::addLine));
+      if (count == 0) {
+        offer(() -> reader.end(messages));
+      }
     } catch (IOException e) {
       feed.fail(new IOException("standard input cannot be read: " + e.getMessage(), e));
     } catch (RuntimeException | Error e) { // otherwise the pipe would wait forever
@@ -101,15 +113,29 @@ public final class StdinInput implements Input {
     } catch (InterruptedException e) {
       LOG.debug("interrupted while reading standard input");
     }
-    if (timer != null) {
-      timer.cancel();
-      offer(() -> joiner.end(this::addRecord));
-    }
-    long tooLong = buffer.takeTooLong() + texts.takeTooLong();
-    if (tooLong > 0) {
-      feed.fail(new IOException(tooLong + " lines were longer than --max-line"));
+    timer.cancel();
+    end();
+    long shortened = options.limits().shortened();
+    if (shortened > 0) {
+      feed.fail(new IOException(shortened + " lines were longer than --max-line"));
     }
     feed.complete();
+  }
+
+  private synchronized LineEncoding begin(byte[] first) {
+    LineEncoding encoding =
+        delimiter == null ? records.encoding(first) : LineEncoding.binary(delimiter);
+    LineLimit limit = new LineLimit(options.limits(), "stdin");
+    LineBuffer raw = limit.buffer(encoding.unit(), 0);
+    reader = new LineReader(encoding, limit, raw, records.joiner(limit), 0);
+    return encoding;
+  }
+
+  /** Stops reading. Part of a line is left only if the input has not ended. */
+  private synchronized void end() {
+    offer(() -> reader.endRecord(messages));
+    offer(() -> reader.end(new Messages(false)));
+    reader = null;
   }
 
   /** Uses a timer, because the reader thread is blocked waiting for the next line. */
@@ -124,38 +150,49 @@ public final class StdinInput implements Input {
           }
         },
         timeout,
-        Math.max(1, timeout / 4));
+        Math.max(TIMER_MILLIS_MIN, timeout / 4));
     return timer;
   }
 
   private void endQuietRecord() {
     if (System.nanoTime() - lastReadNanos > records.timeout().toNanos()) {
-      joiner.end(this::addRecord);
+      reader.endRecord(messages);
     }
   }
 
-  private void addLine(long from, long next, byte[] line) {
-    if (joiner == null) {
-      addRecord(from, next, line);
-    } else {
-      joiner.add(from, next, line, this::addRecord);
-    }
-  }
+  private final class Messages implements LineReader.Messages {
+    private final boolean areWhole;
 
-  private void addRecord(long from, long next, byte[] record) {
-    if (record != null) {
-      items.add(intake.item(topic, record));
+    Messages(boolean areWhole) {
+      this.areWhole = areWhole;
+    }
+
+    @Override
+    public void add(long from, long next, byte[] message) {
+      if (message != null && areWhole) {
+        items.add(intake.item(topic, message, message));
+      } else if (message != null) {
+        intake.reject(out -> out.write(message), "reading stopped within it");
+      }
+    }
+
+    @Override
+    public void reject(long from, long next, Rejects.Content line, String reason) {
+      intake.reject(line, reason);
     }
   }
 
   private synchronized void offer(Runnable reading) {
-    reading.run();
-    intake.drain(items);
+    if (reader != null) {
+      reading.run();
+      intake.drain(items);
+    }
   }
 
   @Override
   public void close(Duration timeout) {
     if (intake != null) {
+      end();
       intake.close(timeout);
     }
   }

@@ -33,7 +33,7 @@ final class SyslogFrames {
   private Phase phase = Phase.START;
   private int left;
 
-  /** {@code buffer} handles messages that are too long. */
+  /** {@code messages} receives null for a message that is too long for {@code buffer}. */
   SyslogFrames(LineBuffer buffer, Consumer<byte[]> messages) {
     this.buffer = buffer;
     this.messages = messages;
@@ -52,24 +52,15 @@ final class SyslogFrames {
     }
   }
 
-  /**
-   * Ends the input. A final line without a line feed also counts as a message.
-   *
-   * @return a message that is shorter than its length; otherwise null
-   */
-  byte[] end() {
-    byte[] last = abort();
-    if (last == null || phase == Phase.COUNTED) {
-      return last;
-    }
-    messages.accept(last);
-    return null;
+  /** Whether the input is within a message of known length, which must not end here. */
+  boolean isIncomplete() {
+    return phase == Phase.COUNTED;
   }
 
-  /** Ends the input of a broken connection; returns the incomplete message, or null. */
-  byte[] abort() {
+  /** Ends the input; what has arrived of the last message is passed on. */
+  void end() {
     addHead(0);
-    return buffer.take();
+    take();
   }
 
   private int start(byte[] bytes, int at) {
@@ -126,9 +117,8 @@ final class SyslogFrames {
   }
 
   private void take() {
-    byte[] message = buffer.take();
-    if (message != null) {
-      messages.accept(message);
+    if (!buffer.isEmpty()) {
+      messages.accept(buffer.take());
     }
     phase = Phase.START;
   }

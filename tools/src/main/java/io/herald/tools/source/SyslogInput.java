@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -41,7 +42,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
@@ -96,7 +96,7 @@ public final class SyslogInput implements Input {
   @Option(
       names = "--tls-key",
       paramLabel = "FILE",
-      description = "Private key of --tls-cert, in PEM (PKCS#8).")
+      description = "Private key of --tls-cert, in PEM.")
   private Path key;
 
   @Option(
@@ -148,8 +148,6 @@ public final class SyslogInput implements Input {
   private final List<InetSocketAddress> addresses = new ArrayList<>();
   private final ZoneId zone = ZoneId.systemDefault();
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
-  private final LogLimit longLineWarnings = new LogLimit(Duration.ofSeconds(30));
-  private final AtomicLong longLines = new AtomicLong();
   private volatile SSLContext trust;
   private LineIntake intake;
 
@@ -167,7 +165,7 @@ public final class SyslogInput implements Input {
   @Override
   public void start(Feed feed) throws IOException {
     check();
-    intake = new LineIntake("syslog", options, feed);
+    intake = new LineIntake("syslog", options, (byte) '\n', false, feed);
     if (udp != null) {
       listen("--udp", udp, this::receive);
     }
@@ -249,7 +247,8 @@ public final class SyslogInput implements Input {
 
   private void receive(DatagramChannel channel, Selector selector) {
     ByteBuffer datagram = ByteBuffer.allocate(READ_BYTES);
-    LineBuffer buffer = options.buffer();
+    LineLimit limit = new LineLimit(options.limits(), udp);
+    LineBuffer buffer = limit.buffer();
     List<Item> items = new ArrayList<>();
     try {
       while (intake.awaitRoom()) {
@@ -261,11 +260,7 @@ public final class SyslogInput implements Input {
             buffer.add(datagram.array(), 0, datagram.position());
           }
           datagram.clear();
-          byte[] line = buffer.take();
-          warnOfLongLines(buffer, sender);
-          if (line != null) {
-            add(items, line, sender);
-          }
+          add(items, buffer.take(), limit, sender);
         }
         intake.drain(items);
       }
@@ -329,47 +324,50 @@ public final class SyslogInput implements Input {
   }
 
   private void read(Socket sender) throws ProtocolException {
-    LineBuffer buffer = options.buffer();
+    SocketAddress address = sender.getRemoteSocketAddress();
+    LineLimit limit = new LineLimit(options.limits(), address);
     List<Item> items = new ArrayList<>();
+    AtomicBoolean isCut = new AtomicBoolean();
     SyslogFrames frames =
-        new SyslogFrames(buffer, line -> add(items, line, sender.getRemoteSocketAddress()));
+        new SyslogFrames(
+            limit.buffer(),
+            line -> {
+              if (line != null && isCut.get()) {
+                intake.reject(out -> out.write(line), address + " was disconnected within it");
+              } else {
+                add(items, line, limit, address);
+              }
+            });
+    int count = 0;
     try (sender) {
       KeepAlive.enable(sender);
       InputStream in = BrowserTraffic.screened(sender.getInputStream());
       byte[] bytes = new byte[READ_BYTES];
-      int count;
       while (intake.awaitRoom() && (count = in.read(bytes)) >= 0) {
         frames.add(bytes, count);
-        warnOfLongLines(buffer, sender.getRemoteSocketAddress());
         intake.drain(items);
       }
     } catch (ProtocolException notSyslog) {
       throw notSyslog;
     } catch (IOException e) {
-      LOG.debug("lost the connection from {}: {}", sender.getRemoteSocketAddress(), e.toString());
+      LOG.debug("lost the connection from {}: {}", address, e.toString());
     } catch (InterruptedException e) {
       LOG.debug("interrupted while reading");
     }
+    isCut.set(count >= 0 || frames.isIncomplete());
     frames.end();
     intake.drain(items);
-    warnOfLongLines(buffer, sender.getRemoteSocketAddress());
   }
 
-  private void warnOfLongLines(LineBuffer buffer, SocketAddress sender) {
-    long found = buffer.takeTooLong();
-    if (found > 0) {
-      long all = longLines.addAndGet(found);
-      if (longLineWarnings.allows(System.nanoTime())) {
-        LOG.warn(
-            "{}: a line longer than --max-line was {} ({} so far)",
-            sender,
-            options.fateOfLongLines(),
-            all);
+  private void add(List<Item> items, byte[] received, LineLimit limit, SocketAddress sender) {
+    if (received == null) {
+      try (LongLine whole = limit.take()) {
+        if (whole != null) {
+          intake.reject(whole, LineLimit.REASON);
+        }
       }
+      return;
     }
-  }
-
-  private void add(List<Item> items, byte[] received, SocketAddress sender) {
     int length = received.length;
     while (length > 0 && isEnd(received[length - 1])) {
       length--;
@@ -379,21 +377,29 @@ public final class SyslogInput implements Input {
     }
     byte[] line = length == received.length ? received : Arrays.copyOf(received, length);
     if (format == Format.RAW && topic.fields().isEmpty() && !withHeaders) {
-      items.add(intake.item(topic.toString(), line));
+      items.add(intake.item(topic.toString(), line, line));
       return;
     }
     try {
       items.add(parsed(line, sender));
     } catch (RuntimeException | StackOverflowError e) {
-      intake.reject(line, Fault.reason(this, e));
+      intake.reject(out -> out.write(line), Fault.reason(this, e));
     }
   }
 
   private Item parsed(byte[] line, SocketAddress sender) {
-    SyslogMessage parts =
-        SyslogMessage.parse(new String(line, UTF_8), Instant.now(), zone, address(sender));
-    Item item =
-        intake.item(topic.name(parts::field), format == Format.RAW ? line : JsonBody.bytes(parts));
+    String text = new String(line, UTF_8);
+    SyslogMessage parts = SyslogMessage.parse(text, Instant.now(), zone, address(sender));
+    if (format == Format.JSON
+        && text.indexOf('\uFFFD') >= 0
+        && !Arrays.equals(text.getBytes(UTF_8), line)) {
+      // It is delivered too, or one odd byte in a user name would hide a line from its readers.
+      intake.reject(
+          out -> out.write(line),
+          "it is not UTF-8, so its JSON has U+FFFD in place of some bytes; --format=raw keeps them");
+    }
+    byte[] body = format == Format.RAW ? line : JsonBody.bytes(parts);
+    Item item = intake.item(topic.name(parts::field), body, line);
     return withHeaders ? item.withHeaders(headers(parts)) : item;
   }
 

@@ -1,4 +1,6 @@
 package io.herald.tools.source;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
 import static java.nio.charset.StandardCharsets.UTF_16BE;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
@@ -50,8 +52,13 @@ import picocli.CommandLine.Option;
 /** What happens to real files, a scan and a read at a time. */
 class FollowedFilesTest {
   private static final int OPEN_MAX = 10;
+  private static final Duration LAST_LINE_WAIT = Duration.ofHours(1);
 
   @TempDir private Path directory;
+  @TempDir private Path elsewhere;
+
+  private final List<IOException> losses = new ArrayList<>();
+  private Duration skipped = Duration.ZERO; // added to the clock
 
   private final List<Item> items = new ArrayList<>();
   private Instant lastScan = Instant.now();
@@ -61,9 +68,6 @@ class FollowedFilesTest {
   private static final class Options {
     @Mixin private LineOptions lines;
     @Mixin private RecordOptions records;
-
-    @Option(names = "--encoding")
-    private Charset encoding;
 
     @Option(names = "--headers")
     private boolean withHeaders;
@@ -79,11 +83,11 @@ class FollowedFilesTest {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.lines.window(),
-            options.lines.rejects(),
+            new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add),
             true,
             options.lines,
             options.records,
-            options.encoding,
+            LAST_LINE_WAIT,
             options.withHeaders);
     return new FollowedFiles(
         new FilePatterns(
@@ -93,6 +97,10 @@ class FollowedFilesTest {
         startsAtEnd,
         Duration.ZERO,
         OPEN_MAX);
+  }
+
+  private Path rejects() {
+    return elsewhere.resolve("rejects");
   }
 
   /** Simulates a new process that resumes from the saved positions. */
@@ -108,7 +116,7 @@ class FollowedFilesTest {
   private List<String> lines(FollowedFiles files) throws IOException {
     items.clear();
     for (int round = 0; round < 4; round++) {
-      lastScan = Instant.now();
+      lastScan = Instant.now().plus(skipped);
       files.scan(lastScan);
       for (FollowedFile file : files.open()) {
         while (files.read(file, new byte[64], items)) {}
@@ -228,7 +236,7 @@ class FollowedFilesTest {
   @ParameterizedTest
   @ValueSource(strings = {CRI, DOCKER})
   void whatARuntimeAddsToALineDoesNotMakeItTooLong(String log) throws IOException {
-    FollowedFiles files = follow("*.log", false, "--max-line=9");
+    FollowedFiles files = follow("*.log", false, "--max-line=9", "--long-lines=truncate");
     write("app.log", log + "something else\n");
     assertThat(lines(files))
         .containsExactly("order 6 s", "E: failed", "order 7 s", "\tat shop.", "something");
@@ -419,7 +427,7 @@ class FollowedFilesTest {
     assertThat(lines(files)).isEmpty();
     write("app.log", "rest\nnew\n");
     write("later.log", "all of it\n");
-    assertThat(lines(files)).containsExactlyInAnyOrder("new", "all of it");
+    assertThat(lines(files)).containsExactlyInAnyOrder("old, unfinished rest", "new", "all of it");
   }
 
   @Test
@@ -624,9 +632,9 @@ class FollowedFilesTest {
   }
 
   @Test
-  void utf16WithoutAMarkIsReadAsItSeems() throws IOException {
+  void utf16IsLittleEndianUnlessItsMarkSaysOtherwise() throws IOException {
     Files.write(directory.resolve("a.log"), "one\ntwo\n".getBytes(UTF_16LE));
-    Files.write(directory.resolve("b.log"), "three\n".getBytes(UTF_16BE));
+    Files.write(directory.resolve("b.log"), "\uFEFFthree\n".getBytes(UTF_16BE));
     assertThat(lines(follow("*.log", false, "--encoding=UTF-16")))
         .containsExactlyInAnyOrder("one", "two", "three");
   }
@@ -808,6 +816,7 @@ class FollowedFilesTest {
     files.read(files.open().get(0), new byte[64], items);
     items.get(0).receipt().stored();
     items.get(1).receipt().rejected("no JSON");
+    assertThat(losses).singleElement().asString().contains("cannot save it to /dev/full");
     FollowedFiles after = restart(files, "app.log");
     assertThat(lines(after)).containsExactly("bad");
   }
@@ -886,5 +895,229 @@ class FollowedFilesTest {
     assertThat(lines(follow("*/*/*.log", false))).containsExactly("deep");
     assertThat(lines(follow("top.log", false))).containsExactly("top");
     assertThat(lines(follow("missing/*.log", false))).isEmpty();
+  }
+
+  private void replace(String name, String text) throws IOException {
+    Files.move(write(".tmp", text), directory.resolve(name), REPLACE_EXISTING);
+  }
+
+  /** As rsync does. The unfinished line keeps the previous file open. */
+  @ParameterizedTest
+  @CsvSource({"web.log, false", "web.log, true", "web-2026-03-04.log, false"})
+  void aLogThatIsReplacedByALongerCopyIsReadOn(String name, boolean isStopped) throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write(name, "1\n2\nthr");
+    assertThat(lines(files)).containsExactly("1", "2");
+    replace(name, "1\n2\nthree\n");
+    files = isStopped ? restart(files, "*.log") : files;
+    assertThat(lines(files)).containsExactly("three");
+    replace(name, "1\n2\nthree\n4\n");
+    assertThat(lines(files)).containsExactly("4");
+    replace(name, "1\nanother text\n");
+    assertThat(lines(files)).containsExactly("1", "another text");
+  }
+
+  @Test
+  void aLogThatIsWrittenAgainLongAfterItsDeletionIsNew() throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write("job.log", "done\n");
+    lines(files);
+    Files.move(directory.resolve("job.log"), elsewhere.resolve("keeps its inode"));
+    assertThat(lines(files)).isEmpty();
+    write("job.log", "done\n");
+    assertThat(lines(files)).containsExactly("done");
+  }
+
+  /** As Log4j, Logback and winston do; each rotation increases all numbers. */
+  private void rotateNumbered(String format) throws IOException {
+    for (int i = 8; i > 0; i--) {
+      if (Files.exists(directory.resolve(format.formatted(i)))) {
+        rename(format.formatted(i), format.formatted(i + 1));
+      }
+    }
+    rotate(format.formatted(1));
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "app-%d.log, app.log",
+    "app-%d.log, *.log",
+    "app.%d.log, *",
+    "app%d.log, app.log",
+    "app-%d.log.gz, *.log",
+    "app-%d.log.gz, *"
+  })
+  void aNumberBeforeTheExtensionIsRotationOnceTheLogIsFoundThere(String format, String pattern)
+      throws IOException {
+    FollowedFiles files = follow(pattern, false);
+    write("app.log", "1\n");
+    assertThat(lines(files)).containsExactly("1");
+    for (int round = 1; round <= 3; round++) {
+      write("app.log", round + "a\n");
+      rotateNumbered(format);
+      write("app.log", round + "b\n");
+      rotateNumbered(format);
+      write("app.log", round + "c\n");
+      files = round == 2 ? restart(files, pattern) : files;
+      assertThat(lines(files)).containsExactly(round + "a", round + "b", round + "c");
+      assertThat(items).extracting(Item::topic).containsOnly("app");
+    }
+  }
+
+  @Test
+  void numberedFilesFromBeforeTheFirstStartAreReadOnce() throws IOException {
+    write("app-1.log", "old\n");
+    write("app.log", "1\n");
+    FollowedFiles files = follow("*.log", false);
+    assertThat(lines(files)).containsExactlyInAnyOrder("old", "1");
+    write("app.log", "2\n");
+    rotateNumbered("app-%d.log");
+    write("app.log", "3\n");
+    assertThat(lines(files)).containsExactly("2", "3");
+    assertThat(lines(restart(files, "*.log"))).isEmpty();
+  }
+
+  @Test
+  void aNumberedLogBesideAnotherStaysSeparate() throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write("worker.log", "a\n");
+    lines(files);
+    write("worker-1.log", "b\n");
+    rename("worker.log", "worker.log.1");
+    assertThat(lines(files)).containsExactly("b");
+    assertThat(items).extracting(Item::topic).containsOnly("worker-1");
+  }
+
+  /** As winston's daily files do at their size limit. */
+  @Test
+  void aDatedLogContinuesInItsNumberedFile() throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write("shop-2026-03-04.log", "1\n");
+    assertThat(lines(files)).containsExactly("1");
+    write("shop-2026-03-04.log", "2\n");
+    write("shop-2026-03-04.log.1", "3\n");
+    write("shop-2026-03-05.log", "4\n");
+    assertThat(lines(files)).containsExactly("2", "3", "4");
+    assertThat(items).extracting(Item::topic).containsOnly("shop");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"app1.log", "app_001.log", "app.log.1"})
+  void aFileThatMayContinueALogIsReportedOnce(String name) throws IOException {
+    try (CapturedLog log = CapturedLog.of(FollowedFiles.class)) {
+      Files.setLastModifiedTime(write("app9.log", "history\n"), FileTime.fromMillis(0));
+      write("app.log", "1\n");
+      FollowedFiles files = follow("app.log", false);
+      lines(files);
+      FileTime later = FileTime.from(Instant.now().plusSeconds(10));
+      Files.setLastModifiedTime(write(name, "2\n"), later);
+      for (int minutes = 1; minutes <= 2; minutes++) {
+        skipped = Duration.ofMinutes(minutes);
+        assertThat(lines(files)).isEmpty();
+      }
+      assertThat(ownLines(log))
+          .filteredOn(line -> line.contains("no pattern matches"))
+          .singleElement()
+          .asString()
+          .contains(name + " may continue the log app.log");
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-8", "UTF-16LE"})
+  void aLastLineWithoutANewlineIsDeliveredOnceItsFileIsQuiet(String name) throws IOException {
+    Charset charset = Charset.forName(name);
+    Path log = Files.writeString(directory.resolve("app.log"), "\uFEFFstarted\nfai", charset);
+    FollowedFiles files = follow("app.log", false);
+    assertThat(lines(files)).containsExactly("started");
+    skipped = skipped.plus(LAST_LINE_WAIT);
+    assertThat(lines(files)).containsExactly("fai");
+    files = restart(files, "app.log");
+    assertThat(lines(files)).isEmpty();
+
+    Files.writeString(log, "led", charset, APPEND);
+    assertThat(lines(files)).isEmpty();
+    skipped = skipped.plus(LAST_LINE_WAIT);
+    assertThat(lines(files)).as("its rest is no line of its own").containsExactly("failed");
+    Files.writeString(log, "\r\nnext\n", charset, APPEND);
+    assertThat(lines(files)).containsExactly("next");
+  }
+
+  @Test
+  void lastLinesAreDeliveredEvenIfTheirFilesHadToBeClosed() throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    for (int i = 0; i < 2 * OPEN_MAX; i++) {
+      write(i + ".log", "last " + i);
+    }
+    assertThat(lines(files)).isEmpty();
+    skipped = LAST_LINE_WAIT;
+    assertThat(lines(files)).hasSize(2 * OPEN_MAX).doesNotHaveDuplicates();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+  void aByteOrderMarkSelectsTheEncodingAndCrlfEndsALine(String name) throws IOException {
+    FollowedFiles files = follow("app.log", false);
+    List<String> found = new ArrayList<>();
+    for (byte each : "\uFEFFK\u00f6ln\r\n\r\n\uFEFFpaid\r\n".getBytes(Charset.forName(name))) {
+      Files.write(directory.resolve("app.log"), new byte[] {each}, CREATE, APPEND);
+      found.addAll(lines(files));
+    }
+    assertThat(found).containsExactly("K\u00f6ln", "paid");
+  }
+
+  @Test
+  void bytesAreKeptUnlessAnEncodingExplainsThem() throws IOException {
+    byte[] line = {'K', (byte) 0xf6, 'l', 'n'};
+    Files.write(directory.resolve("app.log"), line);
+    write("app.log", "\nlast\n");
+    lines(follow("app.log", false));
+    assertThat(items.get(0).body()).isEqualTo(line);
+    assertThat(lines(follow("app.log", false, "--encoding=US-ASCII"))).containsExactly("last");
+    assertThat(rejects()).content(ISO_8859_1).isEqualTo("K\u00f6ln\n");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {CRI, DOCKER})
+  void aContainersLongLineIsSavedWholeAndItsCrlfEndsALine(String log) throws IOException {
+    write("app.log", log.replace("failed", log.equals(CRI) ? "failed\r" : "failed\\r"));
+    assertThat(lines(follow("*.log", false, "--max-line=9"))).containsExactly("E: failed");
+    assertThat(rejects()).content().isEqualTo("order 6 stored\norder 7 stored\n\tat shop.Stock\n");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"UTF-8, 10", "UTF-8, 100", "UTF-16LE, 1", "UTF-16LE, 100"})
+  void aLongLineIsSavedWhole(String name, int extra) throws IOException {
+    String line = "\u00f6" + "x".repeat(8 + extra);
+    String text = "\uFEFFfirst\r\n" + line + "\r\n0123456789\r\n";
+    Files.writeString(directory.resolve("app.log"), text, Charset.forName(name));
+    FollowedFiles files = follow("app.log", false, "--max-line=10");
+    assertThat(lines(files)).containsExactly("first", "0123456789");
+    assertThat(rejects()).content(UTF_8).isEqualTo(line + "\n");
+    assertThat(lines(restart(files, "app.log"))).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "failed\n\tat a\n\tat b\n\tat c\n\tat d\n",
+        "failed\n\tat a line that is too long by itself\n\tat b\n",
+        "a first line that is too long by itself\n\tat a\n"
+      })
+  void noPartOfALongStackTraceIsDelivered(String trace) throws IOException {
+    write("app.log", "before\n" + trace + "after\n");
+    assertThat(lines(follow("*.log", false, "--max-line=20", "--multiline", "--multiline-wait=0s")))
+        .containsExactly("before", "after");
+    assertThat(rejects()).content().isEqualTo(trace);
+  }
+
+  @Test
+  void aLongLineThatCannotBeSavedIsRereadAfterARestart() throws IOException {
+    assumeTrue(Files.exists(Path.of("/dev/full")));
+    FollowedFiles files = follow("app.log", false, "--rejects=/dev/full", "--max-line=4");
+    write("app.log", "good\ntoo long\n");
+    assertThat(lines(files)).containsExactly("good");
+    assertThat(losses).hasSize(1);
+    assertThat(lines(restart(files, "app.log"))).containsExactly("too long");
   }
 }

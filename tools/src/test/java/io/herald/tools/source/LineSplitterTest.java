@@ -48,15 +48,6 @@ class LineSplitterTest {
     LineBuffer rejecting = new LineBuffer(3, false);
     split(new LineSplitter(LINE_FEED, rejecting, 0), "abc\nabcdef\nx\n", 2);
     assertThat(lines).containsExactly("0-4 abc", "4-11 rejected", "11-13 x");
-    assertThat(rejecting.takeTooLong()).isEqualTo(1);
-  }
-
-  @Test
-  void theRestOfAnEarlierLineIsSkipped() {
-    LineSplitter splitter = new LineSplitter(LINE_FEED, new LineBuffer(100, true), 7);
-    splitter.skipRestOfLine();
-    split(splitter, "rest\nwhole\n", 3);
-    assertThat(lines).containsExactly("12-18 whole");
   }
 
   @Test

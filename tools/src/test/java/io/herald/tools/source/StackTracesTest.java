@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import io.herald.tools.pipe.PartOptions;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,7 +19,9 @@ class StackTracesTest {
         (from, next, record) ->
             records.add(
                 from + "-" + next + " " + (record == null ? null : new String(record, UTF_8)));
-    RecordJoiner joiner = new RecordJoiner(first, linesMax, new LineBuffer(1_000, false));
+    LineLimit.Options options = new LineLimit.Options();
+    PartOptions.commandLine(options).parseArgs("--max-line=1000", "--long-lines=skip");
+    RecordJoiner joiner = new RecordJoiner(first, linesMax, new LineLimit(options, "a test"));
     LineSplitter splitter = new LineSplitter(new byte[] {'\n'}, new LineBuffer(100, false), 0);
     byte[] bytes = text.getBytes(UTF_8);
     splitter.add(bytes, bytes.length, (from, next, line) -> joiner.add(from, next, line, found));

@@ -1,4 +1,10 @@
 package io.herald.tools.source;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.ParameterizedTest;
+import java.time.Duration;
+import java.io.SequenceInputStream;
+import java.io.InputStream;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -61,7 +67,7 @@ class StdinInputTest {
   void eachLineIsAMessageEvenWithoutAFinalLineFeed() throws Exception {
     assertThat(run("a\n\nb\r\nc", List.of(), "--topic=x"))
         .extracting(Item::text)
-        .containsExactly("a", "b\r", "c");
+        .containsExactly("a", "b", "c");
     assertThat(run("a b\0c", List.of(), "--delimiter=\\0"))
         .extracting(Item::text)
         .containsExactly("a b", "c");
@@ -100,7 +106,7 @@ class StdinInputTest {
   }
 
   @Test
-  void aLineThatCannotBeStoredIsKeptOrFailsThePipe() throws Exception {
+  void aLineThatCannotBeStoredIsKeptAndFailsThePipeUnlessThatIsExpected() throws Exception {
     Step rejecting =
         item -> {
           if (item.text().equals("bad")) {
@@ -108,8 +114,11 @@ class StdinInputTest {
           }
           return Optional.of(item);
         };
-    assertThatThrownBy(() -> run("good\nbad\ngood\n", List.of(rejecting)))
-        .hasMessageContaining("it is bad");
+    String failure =
+        catchThrowable(() -> run("good\nbad\ngood\n", List.of(rejecting))).getMessage();
+    assertThat(failure).contains("it is bad; they are in ");
+    Path byDefault = Path.of(failure.replaceFirst(".* they are in ", ""));
+    assertThat(Files.move(byDefault, directory.resolve("moved"))).content().isEqualTo("bad\n");
     Path rejects = directory.resolve("rejects");
     assertThat(run("good\nbad\ngood\n", List.of(rejecting), "--rejects=" + rejects)).hasSize(2);
     assertThat(Files.readString(rejects)).isEqualTo("bad\n");
@@ -132,5 +141,60 @@ class StdinInputTest {
   void aLineThatIsTooLongIsTruncatedOrSkippedAndThePipeFails() {
     assertThatThrownBy(() -> run("ab\nabcd\n", List.of(), "--max-line=3", "--long-lines=skip"))
         .hasMessageContaining("1 lines were longer than --max-line");
+  }
+
+  @Test
+  void aLineThatIsTooLongIsSavedWholeWithItsDelimiter() throws Exception {
+    Path rejects = directory.resolve("rejects");
+    String line = "long\n".repeat(30_000);
+    String[] options = {"--max-line=3", "--delimiter=\\0", "--rejects=" + rejects};
+    assertThat(run("ab\0" + line + "\0cd", List.of(), options))
+        .extracting(Item::text)
+        .containsExactly("ab", "cd");
+    assertThat(rejects).content().isEqualTo(line + "\0");
+  }
+
+  @Test
+  void aDelimiterKeepsAllOtherBytes() throws Exception {
+    assertThat(run("\uFEFFa\r\nb", List.of(), "--delimiter=\\n"))
+        .extracting(Item::text)
+        .containsExactly("\uFEFFa\r", "b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+  void aByteOrderMarkSelectsTheEncoding(String name) throws Exception {
+    byte[] text = "\uFEFFK\u00f6ln\r\npaid".getBytes(name);
+    InputStream slow = new SequenceInputStream(new ByteArrayInputStream(text, 0, 1), new ByteArrayInputStream(text, 1, text.length));
+    StdinInput input = new StdinInput(slow);
+    PartOptions.commandLine(input).parseArgs();
+    Collected output = new Collected();
+    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+      pipe.ended().toCompletableFuture().join();
+    }
+    assertThat(output.texts()).containsExactly("K\u00f6ln", "paid");
+  }
+
+  @Test
+  void whatIsNotStoredWhenThePipeStopsIsSaved() throws Exception {
+    Path rejects = directory.resolve("rejects");
+    CompletableFuture<Void> isRead = new CompletableFuture<>();
+    Step watching =
+        item -> {
+          isRead.complete(null);
+          return Optional.of(item);
+        };
+    CompletableFuture<Void> outage = new CompletableFuture<>();
+    try (PipedOutputStream program = new PipedOutputStream()) {
+      StdinInput input = new StdinInput(new PipedInputStream(program));
+      PartOptions.commandLine(input).parseArgs("--rejects=" + rejects);
+      program.write("one\ntwo\nthr".getBytes(UTF_8));
+      Pipe pipe = Pipe.start(system, input, List.of(watching), new Collected(10, outage));
+      isRead.join();
+      input.close(Duration.ZERO);
+      outage.complete(null);
+      pipe.close();
+    }
+    assertThat(Files.readAllLines(rejects)).containsExactlyInAnyOrder("one", "two", "thr");
   }
 }

@@ -19,6 +19,9 @@ class SyslogFramesTest {
       byte[] part = Arrays.copyOfRange(bytes, from, Math.min(bytes.length, from + piece));
       frames.add(part, part.length);
     }
+    if (frames.isIncomplete()) {
+      messages.add("incomplete:");
+    }
     frames.end();
     return messages;
   }
@@ -61,8 +64,8 @@ class SyslogFramesTest {
   }
 
   @Test
-  void aMessageThatIsShorterThanItsLengthIsNotDelivered() {
-    assertThat(read("3 <1>4 <2>a20 <3>half", 3, 100)).containsExactly("<1>", "<2>a");
+  void aMessageThatIsShorterThanItsLengthIsIncomplete() {
+    assertThat(read("3 <1>4 <2>a20 <3>half", 3, 100)).containsExactly("<1>", "<2>a", "incomplete:", "<3>half");
   }
 
   @Test

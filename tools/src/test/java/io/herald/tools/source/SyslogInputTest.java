@@ -128,6 +128,24 @@ class SyslogInputTest {
     }
   }
 
+  @Test
+  void whatCannotBeDeliveredAsItWasSentIsSaved() throws Exception {
+    Path rejects = directory.resolve("rejects");
+    String tooLong = "<14>" + "x".repeat(100);
+    String[] options = {"--tcp=127.0.0.1:0", "--format=json", "--max-line=50", "--rejects=" + rejects};
+    try (Receiving syslog = Receiving.start(options)) {
+      String sent = "104 " + tooLong + tooLong + "\n<14>K\u00f6ln\n<14>whole\n30 <14>half";
+      sendAndAwaitClose(syslog.address(0), sent);
+      assertThat(syslog.output().await(2))
+          .extracting(item -> JSON.readTree(item.body()).get("message").asText())
+          .containsExactly("K\uFFFDln", "whole");
+      assertThat(
+              Await.until(
+                  "all are saved", () -> Files.readAllLines(rejects, ISO_8859_1), all -> all.size() == 4))
+          .containsExactly(tooLong, tooLong, "<14>K\u00f6ln", "<14>half");
+    }
+  }
+
   private static void sendAndAwaitClose(InetSocketAddress address, String text) throws IOException {
     try (Socket tcp = new Socket(address.getAddress(), address.getPort())) {
       tcp.getOutputStream().write(text.getBytes(ISO_8859_1));

@@ -1,0 +1,46 @@
+package io.herald.tools.source;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import akka.actor.ActorSystem;
+import io.herald.tools.pipe.Collected;
+import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.Pipe;
+import io.herald.tools.pipe.Step;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Optional;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class FilesInputTest {
+  @Test
+  void byDefaultNoLineOfAnOldLogIsLost(@TempDir Path directory) throws Exception {
+    String tooLong = "x".repeat(1_200_000);
+    Path log = Files.writeString(directory.resolve("app.log"), tooLong + "\nbad\ngood\nlast");
+    Files.setLastModifiedTime(log, FileTime.fromMillis(0));
+    Step rejecting =
+        item -> {
+          if (item.text().equals("bad")) {
+            throw new Step.RejectedException("it is bad");
+          }
+          return Optional.of(item);
+        };
+    FilesInput input = new FilesInput();
+    PartOptions.commandLine(input)
+        .parseArgs(directory + "/*", "--positions=" + directory.resolve("positions"));
+    Collected output = new Collected();
+    ActorSystem system = ActorSystem.create("files-test");
+    try (Pipe pipe = Pipe.start(system, input, List.of(rejecting), output)) {
+      output.await(2);
+      assertThat(pipe.ended().toCompletableFuture()).isNotDone();
+    } finally {
+      system.terminate();
+    }
+    assertThat(output.texts()).containsExactly("good", "last");
+    assertThat(Files.readAllLines(directory.resolve("positions.rejects")))
+        .containsExactly(tooLong, "bad");
+  }
+}
