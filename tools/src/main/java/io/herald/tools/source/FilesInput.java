@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import io.herald.common.file.LockedFile;
 import java.util.Collections;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -15,8 +16,6 @@ import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -292,7 +291,7 @@ public final class FilesInput implements Input {
     private static final String LOCK = ".lock";
 
     private final Path file;
-    private final FileChannel lock;
+    private final LockedFile lock;
     private List<FilePosition> written; // null before the first write
 
     /** Locks the file for this process; {@code file} is null if positions are not saved. */
@@ -305,20 +304,10 @@ public final class FilesInput implements Input {
       return file.resolveSibling(file.getFileName() + suffix);
     }
 
-    private static FileChannel lock(Path file) throws IOException {
-      FileChannel channel =
-          FileChannel.open(
-              sibling(file, LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
-      try {
-        if (channel.tryLock() != null) {
-          return channel;
-        }
-      } catch (OverlappingFileLockException e) { // locked by another pipe in this process
-        channel.close();
-        throw new IOException(file + " is used by another pipe", e);
-      }
-      channel.close();
-      throw new IOException(file + " is used by another process");
+    private static LockedFile lock(Path file) throws IOException {
+      return LockedFile.tryOpen(
+              sibling(file, LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)
+          .orElseThrow(() -> new IOException(file + " is used by another pipe"));
     }
 
     /**

@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
@@ -99,5 +100,11 @@ class FilePatternsTest {
     } finally {
       Files.setPosixFilePermissions(closed, PosixFilePermissions.fromString("rwx------"));
     }
+  }
+
+  @Test
+  void aPatternThatWouldNeedMillionsOfMatchersIsRefused() {
+    assertThatThrownBy(() -> new FilePatterns(List.of("/**/a".repeat(25)), List.of(), List.of()))
+        .hasMessageContaining("up to 8 times");
   }
 }
