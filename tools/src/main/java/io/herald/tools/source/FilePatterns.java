@@ -1,6 +1,6 @@
 package io.herald.tools.source;
-import io.herald.tools.pipe.PartOptions;
 
+import io.herald.tools.pipe.PartOptions;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.FileSystemLoopException;

@@ -1,6 +1,4 @@
 package io.herald.tools.source;
-import io.herald.common.file.LockedFile;
-import java.util.Collections;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -9,6 +7,7 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
+import io.herald.common.file.LockedFile;
 import io.herald.common.format.FileFormat;
 import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
@@ -23,6 +22,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;

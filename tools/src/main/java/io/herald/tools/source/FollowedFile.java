@@ -1,6 +1,4 @@
 package io.herald.tools.source;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
 
 import io.herald.common.file.FileStatus;
 import io.herald.tools.pipe.Item;
@@ -22,6 +20,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.zip.CRC32;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * A growing file, read by a single thread. Receipts may arrive on any thread.

@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import java.util.Comparator;
 
 import static java.util.function.Predicate.not;
 
@@ -12,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;

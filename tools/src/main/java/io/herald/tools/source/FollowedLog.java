@@ -243,9 +243,7 @@ final class FollowedLog {
     Set<String> unknown = findCopies(scan, there, known);
     findNew(scan, there, known, unknown);
     sort(there);
-    files.stream()
-        .filter(file -> !there.containsKey(file.key()))
-        .forEach(this::miss);
+    files.stream().filter(file -> !there.containsKey(file.key())).forEach(this::miss);
     for (int i = 0; i < files.size(); i++) {
       files.get(i).precedes(i + 1 < files.size() ? files.get(i + 1) : null);
     }

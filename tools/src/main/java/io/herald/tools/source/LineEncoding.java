@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import java.util.stream.Stream;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -10,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.Charset;
 import java.util.Arrays;
+import java.util.stream.Stream;
 
 /**
  * Finds line endings in a text's encoding, and converts lines to UTF-8.

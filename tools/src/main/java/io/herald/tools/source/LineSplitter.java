@@ -64,7 +64,9 @@ final class LineSplitter {
         buffer.add(carriageReturn, 0, unit);
       }
       hasReturn =
-          carriageReturn != null && to - from >= unit && Arrays.equals(bytes, to - unit, to, carriageReturn, 0, unit);
+          carriageReturn != null
+              && to - from >= unit
+              && Arrays.equals(bytes, to - unit, to, carriageReturn, 0, unit);
       buffer.add(bytes, from, hasReturn ? to - unit : to);
     }
   }

@@ -1,7 +1,7 @@
 package io.herald.tools.source;
-import java.nio.charset.Charset;
 
 import com.google.re2j.Pattern;
+import java.nio.charset.Charset;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Stack;

@@ -82,8 +82,7 @@ final class Rejects {
     try {
       append(line);
     } catch (IOException e) {
-      String problem =
-          "rejected %s: %s; cannot save it to %s: %s".formatted(what, reason, file, e);
+      String problem = "rejected %s: %s; cannot save it to %s: %s".formatted(what, reason, file, e);
       if (failures.allows(System.nanoTime())) {
         LOG.error("{}", problem);
       }

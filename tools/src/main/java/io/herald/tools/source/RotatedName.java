@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import java.util.stream.Stream;
 
 import java.util.Collection;
 import java.util.Comparator;
@@ -7,6 +6,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Recognizes the names that log rotation produces:

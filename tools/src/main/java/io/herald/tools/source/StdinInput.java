@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import java.util.Arrays;
 
 import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Feed;
@@ -13,6 +12,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Timer;
 import java.util.TimerTask;

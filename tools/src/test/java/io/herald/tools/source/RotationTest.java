@@ -288,7 +288,13 @@ class RotationTest {
     PartOptions.commandLine(records).parseArgs();
     FollowedFile.Target target =
         new FollowedFile.Target(
-            options.window(), new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}), true, options, records, Duration.ofHours(1), false);
+            options.window(),
+            new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}),
+            true,
+            options,
+            records,
+            Duration.ofHours(1),
+            false);
     files =
         new FollowedFiles(
             new FilePatterns(List.of(round.resolve(pattern).toString()), List.of(), List.of()),

@@ -1,9 +1,9 @@
 package io.herald.tools.source;
-import io.herald.tools.pipe.PartOptions;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.tools.pipe.PartOptions;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Predicate;

@@ -1,14 +1,9 @@
 package io.herald.tools.source;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.time.Duration;
-import java.io.SequenceInputStream;
-import java.io.InputStream;
-import static org.assertj.core.api.Assertions.catchThrowable;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import akka.actor.ActorSystem;
 import io.herald.tools.pipe.Collected;
@@ -20,10 +15,13 @@ import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Pipe;
 import io.herald.tools.pipe.Step;
 import java.io.ByteArrayInputStream;
+import java.io.InputStream;
 import java.io.PipedInputStream;
 import java.io.PipedOutputStream;
+import java.io.SequenceInputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
@@ -32,6 +30,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class StdinInputTest {
   private static ActorSystem system;
@@ -165,7 +165,9 @@ class StdinInputTest {
   @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
   void aByteOrderMarkSelectsTheEncoding(String name) throws Exception {
     byte[] text = "\uFEFFK\u00f6ln\r\npaid".getBytes(name);
-    InputStream slow = new SequenceInputStream(new ByteArrayInputStream(text, 0, 1), new ByteArrayInputStream(text, 1, text.length));
+    InputStream slow =
+        new SequenceInputStream(
+            new ByteArrayInputStream(text, 0, 1), new ByteArrayInputStream(text, 1, text.length));
     StdinInput input = new StdinInput(slow);
     PartOptions.commandLine(input).parseArgs();
     Collected output = new Collected();

@@ -65,7 +65,8 @@ class SyslogFramesTest {
 
   @Test
   void aMessageThatIsShorterThanItsLengthIsIncomplete() {
-    assertThat(read("3 <1>4 <2>a20 <3>half", 3, 100)).containsExactly("<1>", "<2>a", "incomplete:", "<3>half");
+    assertThat(read("3 <1>4 <2>a20 <3>half", 3, 100))
+        .containsExactly("<1>", "<2>a", "incomplete:", "<3>half");
   }
 
   @Test

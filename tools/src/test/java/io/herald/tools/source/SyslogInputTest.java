@@ -132,7 +132,9 @@ class SyslogInputTest {
   void whatCannotBeDeliveredAsItWasSentIsSaved() throws Exception {
     Path rejects = directory.resolve("rejects");
     String tooLong = "<14>" + "x".repeat(100);
-    String[] options = {"--tcp=127.0.0.1:0", "--format=json", "--max-line=50", "--rejects=" + rejects};
+    String[] options = {
+      "--tcp=127.0.0.1:0", "--format=json", "--max-line=50", "--rejects=" + rejects
+    };
     try (Receiving syslog = Receiving.start(options)) {
       String sent = "104 " + tooLong + tooLong + "\n<14>K\u00f6ln\n<14>whole\n30 <14>half";
       sendAndAwaitClose(syslog.address(0), sent);
@@ -141,7 +143,9 @@ class SyslogInputTest {
           .containsExactly("K\uFFFDln", "whole");
       assertThat(
               Await.until(
-                  "all are saved", () -> Files.readAllLines(rejects, ISO_8859_1), all -> all.size() == 4))
+                  "all are saved",
+                  () -> Files.readAllLines(rejects, ISO_8859_1),
+                  all -> all.size() == 4))
           .containsExactly(tooLong, tooLong, "<14>K\u00f6ln", "<14>half");
     }
   }
