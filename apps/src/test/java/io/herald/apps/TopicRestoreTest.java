@@ -279,8 +279,8 @@ class TopicRestoreTest {
     String backup = directory + "/" + name;
     node.herald("backup", backup);
 
-    assertThat(node.herald(List.of(2), "restore", backup, "--topic=j", "--at=20270108143000"))
-        .contains("was read as 2612-05-02T", "in the future");
+    assertThat(node.herald(List.of(2), "restore", backup, "--topic=j", "--at=2200-05-02T12:00Z"))
+        .contains("was read as 2200-05-02T", "in the future");
   }
 
   @Test

@@ -25,6 +25,8 @@ class TextFormsTest {
     "100µs, PT0.0001S",
     "7ns, PT0.000000007S",
     "+2s, PT2S",
+    ".5m, PT30S",
+    "5.s, PT5S",
     "720h, PT720H",
     "7d, PT168H",
     "1h1m1s1ms, PT1H1M1.001S"
@@ -36,7 +38,8 @@ class TextFormsTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "5", "s", "1w", "1 s", "-1s", "1s2", "1h 30m", ".5h"})
+  @ValueSource(
+      strings = {"", "5", "s", "1w", "1 s", "-1s", "1s2", "1h 30m", ".h", "2000000h2000000h"})
   void rejectsInvalidDurations(String text) {
     assertThatIllegalArgumentException().isThrownBy(() -> GoDuration.parse(text));
   }

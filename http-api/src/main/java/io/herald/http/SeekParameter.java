@@ -6,9 +6,7 @@ import io.herald.common.text.TimeText;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;
-import java.time.Instant;
 import java.time.ZoneId;
-import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -17,6 +15,7 @@ import java.util.regex.Pattern;
  */
 final class SeekParameter {
   private static final Pattern TAGGED = Pattern.compile("([a-z_]+):(.+)", Pattern.DOTALL);
+  private static final Pattern TIME = Pattern.compile("\\d|now|today|yesterday");
 
   private SeekParameter() {}
 
@@ -36,9 +35,14 @@ final class SeekParameter {
     return switch (tagged.matches() ? tagged.group(1) : "") {
       case "offset" ->
           SeekTarget.offset(number(name + "=offset:N", tagged.group(2), MessageId.OFFSET_MAX));
-      case "timestamp" -> moment(name + "=timestamp:T", tagged.group(2));
+      case "timestamp" -> moment(name + "=timestamp:T", text);
       case "id" -> message(name, tagged.group(2));
-      default -> time(text).map(SeekTarget::time).orElseThrow(() -> invalid(name));
+      default -> {
+        if (tagged.matches() || !TIME.matcher(text).find()) {
+          throw invalid(name);
+        }
+        yield moment(name, text);
+      }
     };
   }
 
@@ -78,19 +82,11 @@ final class SeekParameter {
 
   /** Parses a message timestamp. */
   static SeekTarget moment(String name, String text) {
-    return time(text)
-        .map(SeekTarget::time)
-        .orElseThrow(
-            () ->
-                HttpError.invalid(name + ": must be a time from 1970 to 2261: " + TimeText.FORMS));
-  }
-
-  private static Optional<Instant> time(String text) {
     try {
-      return Optional.of(TimeText.parse(text, NodeClock.instant().atZone(ZoneId.systemDefault())))
-          .filter(time -> !time.isBefore(Instant.EPOCH) && !time.isAfter(SeekTarget.LAST));
-    } catch (IllegalArgumentException none) {
-      return Optional.empty();
+      return SeekTarget.time(
+          TimeText.parse(text, NodeClock.instant().atZone(ZoneId.systemDefault())));
+    } catch (IllegalArgumentException wrong) {
+      throw HttpError.invalid(name + ": " + wrong.getMessage());
     }
   }
 

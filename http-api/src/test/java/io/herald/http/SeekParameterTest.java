@@ -28,6 +28,7 @@ class SeekParameterTest {
     SeekTarget time = SeekTarget.time(Instant.parse("2026-11-26T09:30:00.250Z"));
     assertThat(SeekParameter.parse("to", "2026-11-26T09:30:00.250Z")).isEqualTo(time);
     assertThat(SeekParameter.parse("to", "1795685400250")).isEqualTo(time);
+    assertThat(SeekParameter.parse("to", "1795685400.25")).isEqualTo(time);
     assertThat(SeekParameter.parse("to", "timestamp:1795685400250")).isEqualTo(time);
     assertThat(SeekParameter.parse("to", "timestamp:2026-11-26T09:30:00.250Z")).isEqualTo(time);
     assertThat(SeekParameter.parse("to", "timestamp:2026-11-26T10:30:00.25+01:00")).isEqualTo(time);
@@ -49,7 +50,8 @@ class SeekParameterTest {
         "offset:1x       | to=offset:N: must be 0 to 281474976710655",
         "timestamp:x     | to=timestamp:T: must be a time from 1970 to 2261: 10m or 2d (ago),",
         "timestamp:-1    | to=timestamp:T: must be a time from 1970 to 2261",
-        "timestamp:999999999999999999 | to=timestamp:T: must be a time from 1970 to 2261",
+        "timestamp:999999999999999999999 | to=timestamp:T: this number is ambiguous",
+        "20261126        | to: this number is ambiguous",
         "timestamp:2026-11-32 | to=timestamp:T: must be a time from 1970 to 2261",
         "timestamp:1969-12-31T23:59:59Z | to=timestamp:T: must be a time from 1970 to 2261",
         "id:42           | to=id:ID: must be the 16 hex digits of a message ID",

@@ -130,6 +130,7 @@ public final class ChannelCommand extends CommandGroup {
       node.report(out, subject, created, "created", existed ? "already exists" : "");
       return;
     }
+    String start = node.position("--from", from);
     node.print(
         out,
         confirmation.change(
@@ -138,7 +139,7 @@ public final class ChannelCommand extends CommandGroup {
             "create",
             subject,
             subject.to("create"),
-            request -> position(node, request, "from", from)),
+            request -> position(node, request, "from", start)),
         ChannelCreated.class,
         ChannelCreated::plus,
         begun -> lines(subject, begun));
@@ -160,7 +161,7 @@ public final class ChannelCommand extends CommandGroup {
   private NodeResponses position(NodeOptions node, RequestTarget target, String name, String place)
       throws NodeException {
     try {
-      return node.change(target.withPlace(name, place));
+      return node.change(target.with(name, place));
     } catch (NodeException failure) {
       if (!failure.isBeforeOldest()) {
         throw failure;
@@ -197,7 +198,8 @@ public final class ChannelCommand extends CommandGroup {
       @Mixin Confirmation.Consent consent)
       throws NodeException {
     RequestTarget target = channel.subject().at("/channel/seek").with("partition", partition);
-    NodeResponses moved = position(node, target.with("dry_run", true), "to", to);
+    String place = node.position("--to", to);
+    NodeResponses moved = position(node, target.with("dry_run", true), "to", place);
     String warning = rewindWarning(moved);
     if (!warning.isEmpty()) {
       confirmation.warn(spec, dryRun || consent.isGiven(), "rewind", channel.subject(), warning);
@@ -214,7 +216,7 @@ public final class ChannelCommand extends CommandGroup {
               "seek",
               channel.subject(),
               target,
-              request -> position(node, request, "to", to));
+              request -> position(node, request, "to", place));
     }
     node.print(out, moved, Moved.class, Moved::plus, ChannelCommand::lines);
   }

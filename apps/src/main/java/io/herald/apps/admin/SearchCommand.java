@@ -70,8 +70,8 @@ public final class SearchCommand implements Callable<Integer> {
   @Option(
       names = "--scan",
       paramLabel = "BYTES",
-      description = "Maximum bytes to scan per partition. [the node's limit]")
-  private String scan;
+      description = "Maximum size to scan per partition, such as 8MiB. [the node's limit]")
+  private Long scan;
 
   @Mixin private NodeOptions node;
 
@@ -92,8 +92,8 @@ public final class SearchCommand implements Callable<Integer> {
 
   private RequestTarget target() {
     return only.addTo(Subject.topic(spec, topic).at("/message/search"))
-        .withPlace("from", only.from)
-        .withPlace("to", only.to)
+        .with("from", node.position("--from", only.from))
+        .with("to", only.to == null ? null : node.time("--to", only.to))
         .with("contains", text)
         .with("order", order)
         .with("partition", partition)

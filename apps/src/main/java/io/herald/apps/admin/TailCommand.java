@@ -110,7 +110,7 @@ public final class TailCommand implements Callable<Integer> {
       if (from == null) {
         follower.startAtLast(count == null ? LAST_DEFAULT : count);
       } else {
-        follower.startAt(from);
+        follower.startAt(node.position("--from", from));
       }
     } catch (NodeException failure) {
       if (!failure.isNotFound()) {

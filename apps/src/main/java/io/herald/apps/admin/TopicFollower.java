@@ -72,7 +72,7 @@ final class TopicFollower {
 
   /** Starts at a position, in any form that a search accepts. */
   void startAt(String position) throws NodeException {
-    RequestTarget target = topic.at("/message/search").withPlace("from", position);
+    RequestTarget target = topic.at("/message/search").with("from", position);
     for (Found found : node.ask(target.with("limit", 1).with("body", "none")).read(Found.class)) {
       for (var row : found.lookedAt()) {
         cursors.put(

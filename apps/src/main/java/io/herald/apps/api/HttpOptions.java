@@ -1,12 +1,20 @@
 package io.herald.apps.api;
 
+import io.herald.apps.text.Human;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.client.Reloaded;
+import io.herald.common.text.TimeText;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.pipe.ServerOptions.Server;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -90,5 +98,36 @@ public class HttpOptions {
     if (!condition) {
       throw new ParameterException(spec.commandLine(), problem);
     }
+  }
+
+  /**
+   * Reads the time in an option, and shows on standard error which moment it is. This machine's
+   * time zone applies, which may differ from the node's.
+   */
+  public final Instant time(String option, String text) {
+    ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MICROS);
+    Instant time;
+    try {
+      time = TimeText.parse(text, now);
+    } catch (IllegalArgumentException wrong) {
+      throw new ParameterException(
+          spec.commandLine(), option + "=" + text + ": " + wrong.getMessage(), wrong);
+    }
+    Duration age = Duration.between(time, now);
+    spec.commandLine()
+        .getErr()
+        .printf(
+            "herald: %s is %s (%s %s)%n",
+            option,
+            DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(now.getZone())),
+            Human.duration(age.abs()),
+            age.isNegative() ? "in the future" : "ago");
+    return time;
+  }
+
+  /** A position in a topic for the node, with any {@link #time} resolved; null if it is absent. */
+  public final String position(String option, String text) {
+    boolean isTime = text != null && !text.matches("beginning|end|(offset|id|last):.*");
+    return isTime ? time(option, text).toString() : text;
   }
 }

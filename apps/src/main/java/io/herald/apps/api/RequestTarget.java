@@ -2,11 +2,8 @@ package io.herald.apps.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.common.text.TimeText;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
-import java.time.ZoneId;
-import java.time.ZonedDateTime;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,22 +43,6 @@ public record RequestTarget(String text, Map<String, String> headers) {
       all = all.with(name, value);
     }
     return all;
-  }
-
-  /**
-   * Adds a position in the topic's log, if given. Times are resolved in this machine's time zone,
-   * which may differ from the node's.
-   */
-  public RequestTarget withPlace(String name, String place) {
-    if (place == null) {
-      return this;
-    }
-    try {
-      ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault());
-      return with(name, TimeText.parse(place.replaceFirst("^timestamp:", ""), now).toString());
-    } catch (IllegalArgumentException otherPlace) {
-      return with(name, place); // not a time; the node validates it
-    }
   }
 
   String path() {

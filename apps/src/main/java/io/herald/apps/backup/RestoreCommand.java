@@ -26,7 +26,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.ZoneId;
-import java.time.ZonedDateTime;
 import java.time.temporal.ChronoUnit;
 import java.util.LinkedHashSet;
 import java.util.Optional;
@@ -115,7 +114,7 @@ public final class RestoreCommand implements Callable<Integer> {
   @Override
   public Integer call() throws NodeException {
     checkOptions();
-    Optional<Instant> time = time();
+    Optional<Instant> time = Optional.ofNullable(at).map(text -> node.time("--at", text));
     try (RestoredArchive opened = archiveOptions.openToRestore()) {
       archive = opened;
       if (!follows && !promotes && !DestinationOptions.isDestination(location)) {
@@ -172,16 +171,6 @@ public final class RestoreCommand implements Callable<Integer> {
       return BackupStream.of(file).isFileCopy();
     } catch (IOException notABackupFile) {
       return false;
-    }
-  }
-
-  private Optional<Instant> time() {
-    try {
-      ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault());
-      return Optional.ofNullable(at).map(text -> TimeText.parse(text, now));
-    } catch (IllegalArgumentException wrong) {
-      node.require(false, "--at=" + at + ": must be " + TimeText.FORMS);
-      throw wrong;
     }
   }
 

@@ -1,5 +1,6 @@
 package io.herald.broker.seek;
 
+import io.herald.common.text.TimeText;
 import io.herald.protocol.message.MessageId;
 import java.time.Instant;
 
@@ -35,7 +36,7 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
   public static final SeekTarget END = new SeekTarget(Kind.END, 0, 0, 0);
 
   /** The latest time that a target can have. */
-  public static final Instant LAST = Instant.parse("2262-01-01T00:00:00Z");
+  public static final Instant LAST = TimeText.LAST;
 
   /**
    * Reads a position in the form of Youzan's NSQ: {@code timestamp:SECONDS}, {@code msgcount:N},

@@ -1,6 +1,7 @@
 package io.herald.common.text;
 
 import java.math.BigDecimal;
+import java.math.BigInteger;
 import java.time.Duration;
 import java.util.Map;
 import java.util.regex.Matcher;
@@ -11,12 +12,14 @@ import java.util.regex.Pattern;
  * 1h30m}, {@code 1.5h}, {@code 0}. Unlike Go, it also accepts days: {@code 7d}.
  */
 public final class GoDuration {
-  private static final Pattern PART = Pattern.compile("(\\d+(?:\\.\\d+)?)(ns|us|µs|ms|s|m|h|d)");
+  private static final Pattern PART =
+      Pattern.compile("(\\d{1,30}(?:\\.\\d{0,30})?|\\.\\d{1,30})(ns|us|µs|μs|ms|s|m|h|d)");
   private static final Map<String, Long> NANOS =
       Map.of(
           "ns", 1L,
           "us", 1_000L,
-          "µs", 1_000L,
+          "µs", 1_000L, // the micro sign
+          "μs", 1_000L, // the Greek letter
           "ms", 1_000_000L,
           "s", 1_000_000_000L,
           "m", 60_000_000_000L,
@@ -28,6 +31,8 @@ public final class GoDuration {
   /**
    * Parses one or more numbers, each with a unit. A leading plus sign is allowed, but a minus sign
    * is not.
+   *
+   * @throws IllegalArgumentException with a message that says what the text must be
    */
   public static Duration parse(String text) {
     String rest = text.startsWith("+") ? text.substring(1) : text;
@@ -35,19 +40,20 @@ public final class GoDuration {
       return Duration.ZERO;
     }
     Matcher part = PART.matcher(rest);
-    Duration sum = Duration.ZERO;
+    BigInteger nanos = BigInteger.ZERO;
     int end = 0;
     while (part.lookingAt()) {
-      BigDecimal nanos =
-          new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(NANOS.get(part.group(2))));
-      sum = sum.plusNanos(nanos.toBigInteger().longValueExact());
+      BigDecimal unit = BigDecimal.valueOf(NANOS.get(part.group(2)));
+      nanos = nanos.add(new BigDecimal(part.group(1)).multiply(unit).toBigInteger());
       end = part.end();
       part.region(end, rest.length());
     }
     if (end == 0 || end != rest.length()) {
-      throw new IllegalArgumentException("not a duration");
+      throw new IllegalArgumentException("must be a duration such as 500ms, 90s, 1h30m or 7d");
+    } else if (nanos.bitLength() >= Long.SIZE) {
+      throw new IllegalArgumentException("must be a duration of at most 292 years");
     }
-    return sum;
+    return Duration.ofNanos(nanos.longValue());
   }
 
   /**

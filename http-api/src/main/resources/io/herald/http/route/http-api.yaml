@@ -1061,7 +1061,7 @@ schemas:
     pattern: ^[0-9a-f]{16}$
   Key: string 1 to 255 bytes of UTF-8 without control characters.
   Duration: string A duration such as `500ms`, `20s` or `1h30m`.
-  Position: string `beginning`, `end`, `offset:N`, `id:ID` or a time. A time is `10m` or `2d` (ago), `14:30`, `yesterday`, RFC 3339 or Unix milliseconds.
+  Position: string `beginning`, `end`, `offset:N`, `id:ID` or a time. A time is `10m` or `2d` (ago), `14:30`, `yesterday`, RFC 3339, or Unix time in seconds, milliseconds, microseconds or nanoseconds.
   HeaderParameters:
     description: Query parameters whose names start with `header.`.
     type: object
