@@ -257,10 +257,7 @@ public final class HeraldCommand implements Runnable {
 
   private static CommandLine configured(CommandLine herald) {
     CommandHelp.addTo(herald);
-    return herald
-        .setExpandAtFiles(false)
-        .setCaseInsensitiveEnumValuesAllowed(true)
-        .setPosixClusteredShortOptionsAllowed(false);
+    return PartOptions.withValueTypes(herald).setPosixClusteredShortOptionsAllowed(false);
   }
 
   /**

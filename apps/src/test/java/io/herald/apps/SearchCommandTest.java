@@ -11,6 +11,7 @@ import io.herald.node.RunningNode;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -125,5 +126,14 @@ class SearchCommandTest {
     assertThat(lines("channel", "peek", "long", "c", "--key=b", "--contains=timeout"))
         .anyMatch(line -> line.endsWith("x Timeout in b"))
         .contains("1 of 3 ready messages");
+  }
+
+  @Test
+  void aTimeInSecondsIsShownOnStandardError() throws Exception {
+    lines("publish", "timed", "early");
+    String later = Long.toString(Instant.now().getEpochSecond() + 3600);
+    assertThat(json("search", "timed", "--to", later, "--scan=1MiB").findValuesAsText("body"))
+        .containsExactly("early");
+    assertThat(err.toString(UTF_8)).matches("herald: --to is 2\\S+ \\(\\w+ in the future\\)\n");
   }
 }

@@ -45,7 +45,7 @@ public record OrderBy(Kind kind, String name) {
       throw new IllegalArgumentException("must be " + FORM);
     }
     if (kind == Kind.JSON) {
-      var unused = JsonPath.parse(name);
+      var unused = JsonPath.parseLiterally(name);
     }
   }
 
@@ -68,7 +68,7 @@ public record OrderBy(Kind kind, String name) {
 
   /** The field that contains the key. Only for {@link Kind#JSON}. */
   public JsonPath path() {
-    return JsonPath.parse(name);
+    return JsonPath.parseLiterally(name);
   }
 
   /** The text of the setting, such as {@code header:tenant}; empty if it is not set. */

@@ -576,7 +576,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
       }
     }
     String header = text(query, "header");
-    if (query.find("header").isPresent() && header.indexOf('=') < 1) {
+    if (query.find("header").isPresent() && !header.matches("(?s)[^=]*[^=!<>~ ]=.*")) {
       throw HttpError.invalid("header: must be NAME=VALUE");
     }
     return new MessageFilter(

@@ -1,5 +1,7 @@
 package io.herald.tools;
 
+import static io.herald.tools.pipe.PartOptions.require;
+
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
 import com.fasterxml.jackson.core.io.CharacterEscapes;
@@ -62,6 +64,16 @@ final class JsonRules implements Step {
   /** Whether all messages pass through unchanged. */
   boolean isEmpty() {
     return field.isEmpty() && kept.isEmpty();
+  }
+
+  @Override
+  public void start() {
+    require(
+        !field.matches(".*[,=].*"),
+        "--require-json-field takes one key; put its value in --require-json-value");
+    require(
+        kept.stream().noneMatch(name -> name.contains(",")),
+        "--whitelist-json-field takes one key; repeat it for more");
   }
 
   @Override

@@ -2,11 +2,11 @@ package io.herald.tools;
 
 import static io.herald.client.ClientSettings.USER_AGENT;
 import static io.herald.tools.pipe.PartOptions.require;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
+import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.source.BrokerOptions;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -46,7 +46,7 @@ final class PublishCommand extends Tool {
   @Option(
       names = "--delimiter",
       paramLabel = "BYTE",
-      description = "The byte that separates messages (default: line feed).")
+      description = "The byte that separates messages, such as \\t or \\0 (default: line feed).")
   private String delimiter = "\n";
 
   @Option(
@@ -83,8 +83,7 @@ final class PublishCommand extends Tool {
   protected int run() throws InterruptedException {
     topic = named == null ? topic : named;
     require(!topic.isEmpty(), "--topic required");
-    byte[] separator = delimiter.getBytes(UTF_8);
-    require(separator.length == 1, "--delimiter must be a single byte");
+    byte separator = PartOptions.Delimiter.parse(delimiter);
     to.check();
     ClientSettings settings = to.connect(ClientSettings.DEFAULTS.with(USER_AGENT, name()), options);
     connect(settings);
@@ -93,7 +92,7 @@ final class PublishCommand extends Tool {
     if (rate > 0) {
       log("Throttling messages rate to max:" + rate + "/second");
     }
-    Thread reader = new Thread(() -> readAll(separator[0]), "herald-stdin");
+    Thread reader = new Thread(() -> readAll(separator), "herald-stdin");
     reader.setDaemon(true); // it may block on input forever
     reader.start();
     signals.await();

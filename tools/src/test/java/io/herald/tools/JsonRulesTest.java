@@ -2,6 +2,7 @@ package io.herald.tools;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
@@ -9,6 +10,12 @@ import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
 class JsonRulesTest {
+  @Test
+  void aListOfFieldsIsRejected() {
+    JsonRules rules = CommandLine.populateCommand(new JsonRules(), "--whitelist-json-field=a,b");
+    assertThatThrownBy(rules::start).hasMessageContaining("repeat it");
+  }
+
   /** If the rules threw an exception, the message would stop the copy on every delivery. */
   @Test
   void aNumberThatIsTooLargeForADoubleIsCopied() {

@@ -1,7 +1,7 @@
 package io.herald.apps.admin;
 
 import io.herald.apps.api.RequestTarget;
-import java.util.Arrays;
+import io.herald.common.text.FieldCondition;
 import picocli.CommandLine.Option;
 
 /** The options that select messages by their content, in a search, peek or redrive. */
@@ -18,7 +18,7 @@ class ContentFilter {
       names = "--field",
       paramLabel = "A.B=VALUE",
       description = "Only JSON messages with this value in this field.")
-  private String field;
+  private FieldCondition field;
 
   @Option(
       names = "--key",
@@ -33,11 +33,10 @@ class ContentFilter {
   private String header;
 
   RequestTarget addTo(RequestTarget target) {
-    String[] condition = field == null ? new String[2] : Arrays.copyOf(field.split("=", 2), 2);
     return target
         .with("contains", contains)
-        .with("field", condition[0])
-        .with("value", condition[1])
+        .with("field", field == null ? null : field.path())
+        .with("value", field == null ? null : field.value())
         .with("key", key)
         .with("header", header);
   }

@@ -18,6 +18,8 @@ final class DeadLetterFilter extends ContentFilter {
   @Option(
       names = "--id",
       paramLabel = "ID",
+      split = ",",
+      hideParamSyntax = true,
       description = "Only the message with this ID (its own or the dead letter's); repeatable.")
   private List<String> ids = new ArrayList<>();
 

@@ -9,10 +9,10 @@ import io.herald.apps.api.NodeClient;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
-import io.herald.apps.text.Human;
 import io.herald.apps.text.TextTable;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
+import io.herald.tools.pipe.PartOptions;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -80,7 +80,6 @@ public final class PublishCommand implements Callable<Integer> {
     @Option(
         names = "--delay",
         paramLabel = "DURATION",
-        converter = Human.DurationOption.class,
         description = "Delay delivery, for example by 90s or 1h30m.")
     private Duration delay;
 
@@ -99,8 +98,9 @@ public final class PublishCommand implements Callable<Integer> {
   @Option(
       names = "--delimiter",
       paramLabel = "BYTE",
-      description = "The byte that ends a line. [line feed]")
-  private String delimiter = "\n";
+      converter = PartOptions.Delimiter.class,
+      description = "The byte that ends a line, such as \\t or \\0. [line feed]")
+  private byte delimiter = '\n';
 
   @Option(
       names = {"-q", "--quiet"},
@@ -123,13 +123,11 @@ public final class PublishCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws NodeException {
-    byte[] separator = delimiter.getBytes(UTF_8);
-    node.require(separator.length == 1, "--delimiter must be a single byte");
     node.require(!"".equals(message.once), "the idempotency key must not be empty");
     RequestTarget target = target(body == null ? "/mpub?binary=true" : "/pub");
     try {
       if (body == null) {
-        publishLines(target, separator[0]);
+        publishLines(target);
       } else {
         byte[] bytes =
             body.equals("-") ? in.readNBytes(MESSAGE_BYTES_MAX + 1) : body.getBytes(UTF_8);
@@ -160,14 +158,13 @@ public final class PublishCommand implements Callable<Integer> {
     return target;
   }
 
-  private void publishLines(RequestTarget target, byte separator)
-      throws IOException, NodeException {
+  private void publishLines(RequestTarget target) throws IOException, NodeException {
     ByteArrayOutputStream line = new ByteArrayOutputStream();
     byte[] buffer = new byte[READ_BYTES];
     for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
       int start = 0;
       for (int i = 0; i < length; i++) {
-        if (buffer[i] == separator) {
+        if (buffer[i] == delimiter) {
           line.write(buffer, start, i - start);
           start = i + 1;
           add(line);

@@ -30,7 +30,6 @@ public final class StatCommand implements Callable<Integer> {
       names = "--interval",
       paramLabel = "DURATION",
       defaultValue = "2s",
-      converter = Human.DurationOption.class,
       description = "Time between lines. [${DEFAULT-VALUE}]")
   private Duration interval;
 

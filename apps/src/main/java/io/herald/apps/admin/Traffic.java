@@ -4,7 +4,6 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
-import io.herald.apps.text.Human;
 import io.herald.broker.stats.Count;
 import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.response.DiskUsage;
@@ -32,7 +31,6 @@ final class Traffic {
         names = "--interval",
         paramLabel = "DURATION",
         defaultValue = "1s",
-        converter = Human.DurationOption.class,
         description = "How long to measure rates; 0 omits them. [${DEFAULT-VALUE}]")
     private Duration interval;
 

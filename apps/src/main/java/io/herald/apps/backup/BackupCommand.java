@@ -75,14 +75,12 @@ public final class BackupCommand implements Callable<Integer> {
   @Option(
       names = "--interval",
       paramLabel = "DURATION",
-      converter = Human.DurationOption.class,
       description = "With --follow, the time between two points (default: 5s).")
   private Duration interval;
 
   @Option(
       names = "--keep",
       paramLabel = "DURATION",
-      converter = Human.DurationOption.class,
       description =
           "How far back a directory or a bucket can be restored; older points are deleted"
               + " (default: as before, or 7d).")

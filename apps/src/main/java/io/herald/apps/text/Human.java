@@ -1,13 +1,10 @@
 package io.herald.apps.text;
 
-import io.herald.common.text.GoDuration;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
-import picocli.CommandLine.ITypeConverter;
-import picocli.CommandLine.TypeConversionException;
 
 /** Rounds sizes, durations, times and rates for people; {@code --json} has the exact values. */
 public final class Human {
@@ -59,20 +56,5 @@ public final class Human {
 
   private static String decimal(double value) {
     return String.format(Locale.ROOT, "%.1f", value).replaceFirst("\\.0$", "");
-  }
-
-  public static final class DurationOption implements ITypeConverter<Duration> {
-    @Override
-    public Duration convert(String text) {
-      try {
-        Duration duration = GoDuration.parse(text);
-        if (!duration.isNegative()) {
-          return duration;
-        }
-      } catch (IllegalArgumentException | ArithmeticException wrong) {
-        // Handled like a negative duration, by the exception below.
-      }
-      throw new TypeConversionException("must be a duration such as 500ms, 90s or 1h30m");
-    }
   }
 }

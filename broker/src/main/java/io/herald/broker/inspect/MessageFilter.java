@@ -69,7 +69,7 @@ public record MessageFilter(
 
     private Matcher(MessageFilter filter) {
       contained = new ByteSearch(filter.contains());
-      path = filter.field().isEmpty() ? null : JsonPath.parse(filter.field());
+      path = filter.field().isEmpty() ? null : JsonPath.parseLiterally(filter.field());
       requiredName = new ByteSearch(path == null ? "" : path.requiredName());
       value = filter.value();
       key = filter.key();

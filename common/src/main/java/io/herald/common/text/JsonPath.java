@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
@@ -22,6 +23,9 @@ public final class JsonPath {
   /** Field names and array indexes, without the wildcards and filters of JSONPath. */
   private static final Pattern DOTTED =
       Pattern.compile("(\\.(?!\\*)[^.\\[\\]]++|\\[(0|[1-9]\\d{0,8})])++");
+
+  private static final Pattern EXPRESSION =
+      Pattern.compile("[,;|=!<>*{}'\"‘’“”\\p{Cc}\\p{Cf}]|^\\h|[\\h~^]$");
 
   private static final Pattern INDEX = Pattern.compile("0|[1-9]\\d{0,8}");
   private static final Pattern BAD_ESCAPE = Pattern.compile("~(?![01])");
@@ -45,9 +49,22 @@ public final class JsonPath {
   /**
    * Reads {@code items[0].id}, {@code $.items[0].id} or the JSON Pointer {@code /items/0/id}.
    *
-   * @throws IllegalArgumentException if the text has none of these forms
+   * @throws IllegalArgumentException if the text has none of these forms, or looks like a list or
+   *     an expression, which as a name would silently match nothing
    */
   public static JsonPath parse(String text) {
+    JsonPath path = parseLiterally(text);
+    if (!path.isPointer && EXPRESSION.matcher(text).find()) {
+      throw new IllegalArgumentException(
+          ("'%s' must name one field, without lists, operators, wildcards or quotes; if the name"
+                  + " has such characters, write it as a JSON Pointer: %s")
+              .formatted(Printable.of(text), Printable.of(path.pointer())));
+    }
+    return path;
+  }
+
+  /** Like {@link #parse}, but allows any character in a name, as stored settings may have them. */
+  public static JsonPath parseLiterally(String text) {
     if (text.startsWith("/") && !BAD_ESCAPE.matcher(text).find()) {
       Stream<String> escaped = Stream.of(text.substring(1).split("/", -1));
       return new JsonPath(text, escaped.map(name -> name.replace("~1", "/").replace("~0", "~")));
@@ -233,6 +250,13 @@ public final class JsonPath {
     }
     boolean isLonger = !isPointer && key.startsWith(".", end);
     return after(isLonger ? key.substring(0, end) : key, step) == names.length;
+  }
+
+  /** The same steps as a JSON Pointer. */
+  public String pointer() {
+    return Stream.of(names)
+        .map(name -> "/" + name.replace("~", "~0").replace("/", "~1"))
+        .collect(Collectors.joining());
   }
 
   /** The path as the user wrote it. */

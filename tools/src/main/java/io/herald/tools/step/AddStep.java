@@ -58,6 +58,11 @@ public final class AddStep implements Step {
 
   @Override
   public void start() {
+    fields.forEach(
+        (name, value) ->
+            require(
+                !name.matches(".*,.*| .*|.* ") && !value.matches("[^=]*, ?[\\w.-]+=.*"),
+                "add: --field takes one NAME=VALUE, without spaces around =; repeat it for more"));
     if (hostField != null) {
       fields.put(hostField, HostName.get());
     }
@@ -68,25 +73,28 @@ public final class AddStep implements Step {
 
   @Override
   public Optional<Item> apply(Item item) {
-    ObjectNode object = JsonBody.find(item);
-    boolean isText = object == null;
-    if (isText) {
-      object = JsonBody.empty().put(JsonBody.TEXT_FIELD, item.text());
-    }
+    ObjectNode added = JsonBody.empty();
     if (timeField != null) {
-      add(object, timeField, item.at().toString());
+      add(added, timeField, item.at().toString());
     }
     if (topicField != null) {
-      add(object, topicField, item.topic());
+      add(added, topicField, item.topic());
     }
     if (keyField != null && !item.key().isEmpty()) {
-      add(object, keyField, item.key());
+      add(added, keyField, item.key());
     }
-    for (Map.Entry<String, String> field : fields.entrySet()) {
-      add(object, field.getKey(), field.getValue());
+    fields.forEach((field, value) -> add(added, field, value));
+    ObjectNode object = JsonBody.find(item);
+    if (object == null) {
+      added.remove(JsonBody.TEXT_FIELD);
+      return Optional.of(item.wrappedIn(JsonBody.extended(JsonBody.wrapping(item.body()), added)));
     }
-    byte[] body = JsonBody.bytes(object);
-    return Optional.of(isText ? item.wrappedIn(body) : item.withBody(body));
+    added.properties().removeIf(field -> object.has(field.getKey()));
+    return Optional.of(
+        item.withBody(
+            JsonBody.isUtf8(item)
+                ? JsonBody.bytes(object.setAll(added))
+                : JsonBody.extended(item.body(), added)));
   }
 
   private static void add(ObjectNode object, String field, String value) {

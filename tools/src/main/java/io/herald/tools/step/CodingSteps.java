@@ -66,7 +66,7 @@ public final class CodingSteps {
     @Option(
         names = "--max-bytes",
         paramLabel = "BYTES",
-        defaultValue = "16777216",
+        defaultValue = "16MiB",
         description = "Maximum size of a decompressed message (default: ${DEFAULT-VALUE}).")
     private int bytesMax;
 

@@ -1,9 +1,12 @@
 package io.herald.tools.step;
 
+import static io.herald.tools.pipe.PartOptions.require;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -13,14 +16,41 @@ import picocli.CommandLine.Parameters;
 public final class FieldSteps {
   private FieldSteps() {}
 
+  /** Commas separate fields, except within a JSON Pointer, which ends only at the next one. */
+  private static List<JsonPath> paths(List<String> words) {
+    List<JsonPath> paths = new ArrayList<>();
+    for (String word : words) {
+      for (String name : word.split(word.startsWith("/") ? ", *(?=/|$)" : " *, *", -1)) {
+        if (!name.isEmpty()) {
+          JsonPath path = JsonPath.parse(name);
+          require(
+              name.startsWith("/") || !name.matches(".*\\h.*"),
+              "'%s' is ambiguous: separate fields with commas, or write '%s' for one field"
+                  .formatted(name, path.pointer()));
+          paths.add(path);
+        }
+      }
+    }
+    require(!paths.isEmpty(), "keep and drop need at least one field");
+    return paths;
+  }
+
   /** Keeps only some fields of JSON messages. */
   @Command(name = "keep", description = "Keep only some fields of JSON messages.")
   public static final class KeepStep implements Step {
     @Parameters(
         paramLabel = "FIELD",
         arity = "1..*",
-        description = "Field to keep, such as level, or http.status for a nested field.")
+        description =
+            "Fields to keep, separated by spaces or commas; http.status is a nested field.")
+    private List<String> words;
+
     private List<JsonPath> fields;
+
+    @Override
+    public void start() {
+      fields = paths(words);
+    }
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
@@ -39,8 +69,16 @@ public final class FieldSteps {
     @Parameters(
         paramLabel = "FIELD",
         arity = "1..*",
-        description = "Field to remove, such as password, or user.email for a nested field.")
+        description =
+            "Fields to remove, separated by spaces or commas; user.email is a nested field.")
+    private List<String> words;
+
     private List<JsonPath> fields;
+
+    @Override
+    public void start() {
+      fields = paths(words);
+    }
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {

@@ -1,10 +1,12 @@
 package io.herald.tools.step;
 
 import static io.herald.tools.pipe.PartOptions.require;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
+import io.herald.common.text.FieldCondition;
 import io.herald.common.text.JsonPath;
 import io.herald.common.text.RegexSet;
 import io.herald.tools.pipe.Item;
@@ -13,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -27,7 +30,7 @@ public final class FilterStep implements Step {
       paramLabel = "NAME[=VALUE]",
       description =
           "The JSON field exists, and has this value; write http.status for a nested field.")
-  private final List<String> fields = new ArrayList<>();
+  private final List<FieldCondition> fields = new ArrayList<>();
 
   @Option(
       names = "--field-match",
@@ -47,6 +50,7 @@ public final class FilterStep implements Step {
   private final List<Predicate<ObjectNode>> ofObject = new ArrayList<>();
   private final List<Pattern> ofBody = new ArrayList<>();
   private final List<JsonPath> paths = new ArrayList<>();
+  private boolean isAscii;
 
   @Override
   public void start() {
@@ -54,19 +58,25 @@ public final class FilterStep implements Step {
         !fields.isEmpty() || !fieldMatches.isEmpty() || !matches.isEmpty(),
         "filter: --field, --field-match or --match required");
     matches.forEach(regex -> ofBody.add(pattern(regex)));
-    for (String condition : fields) {
-      int equals = condition.indexOf('=');
-      JsonPath path = path(equals < 0 ? condition : condition.substring(0, equals));
-      String value = condition.substring(equals + 1);
+    isAscii =
+        Stream.of(fields, fieldMatches, matches)
+            .allMatch(conditions -> US_ASCII.newEncoder().canEncode(conditions.toString()));
+    for (FieldCondition condition : fields) {
+      JsonPath path = condition.path();
+      paths.add(path);
       ofObject.add(
-          equals < 0
+          condition.value() == null
               ? object -> path.find(object) != null
-              : object -> value.equals(path.text(object)));
+              : object -> condition.value().equals(path.text(object)));
     }
     for (String condition : fieldMatches) {
       int equals = condition.indexOf('=');
       require(equals > 0, "filter: --field-match " + condition + " is not NAME=REGEX");
-      JsonPath path = path(condition.substring(0, equals));
+      JsonPath path = JsonPath.parse(condition.substring(0, equals));
+      require(
+          condition.startsWith("/") || !condition.matches("[^=]*=[=~].*"),
+          "filter: --field-match " + condition + " must have = alone; escape a literal ~ or =");
+      paths.add(path);
       Pattern pattern = pattern(condition.substring(equals + 1));
       ofObject.add(
           object -> {
@@ -74,12 +84,6 @@ public final class FilterStep implements Step {
             return text != null && pattern.matcher(text).find();
           });
     }
-  }
-
-  private JsonPath path(String name) {
-    JsonPath path = JsonPath.parse(name);
-    paths.add(path);
-    return path;
   }
 
   private static Pattern pattern(String regex) {
@@ -92,7 +96,11 @@ public final class FilterStep implements Step {
 
   @Override
   public Optional<Item> apply(Item item) throws RejectedException {
-    return meetsAll(item) == isInverted ? Optional.empty() : Optional.of(item);
+    boolean isMatch = meetsAll(item);
+    if (!isMatch && !isAscii) { // the letter may be there in another encoding
+      JsonBody.requireUtf8(item);
+    }
+    return isMatch == isInverted ? Optional.empty() : Optional.of(item);
   }
 
   private boolean meetsAll(Item item) throws RejectedException {

@@ -1,5 +1,8 @@
 package io.herald.tools.step;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
@@ -17,8 +20,11 @@ import io.herald.tools.pipe.Step.RejectedException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -54,7 +60,10 @@ public final class JsonBody {
 
   private JsonBody() {}
 
-  /** The object, or null if the body is something else. */
+  /**
+   * The object, or null if the body is something else. Bytes that are not UTF-8 are read as U+FFFD,
+   * so the object may replace the body only if {@link #isUtf8}.
+   */
   public static ObjectNode find(Item item) {
     return find(item, LENIENT);
   }
@@ -69,7 +78,7 @@ public final class JsonBody {
       return null; // avoids an exception for plain text lines
     }
     try {
-      JsonNode node = reader.readValue(body);
+      JsonNode node = isUtf8(item) ? reader.readValue(body) : reader.readValue(item.text());
       return node instanceof ObjectNode object ? object : null;
     } catch (IOException e) {
       return null;
@@ -81,6 +90,7 @@ public final class JsonBody {
    * cannot inspect.
    */
   static ObjectNode require(Item item) throws RejectedException {
+    requireUtf8(item);
     ObjectNode object = item.isWrapped() ? null : find(item);
     if (object == null) {
       throw new RejectedException("the message is not a JSON object");
@@ -103,13 +113,13 @@ public final class JsonBody {
       if (OBJECT_START.matcher(text).lookingAt()) {
         throw new RejectedException("the message is not valid JSON");
       }
-    } else if (unique == null && repeatsAny(item.body(), paths)) {
+    } else if (unique == null && repeatsAny(item.text(), paths)) {
       throw new RejectedException("the message has two values for a field of the filter");
     }
     return object;
   }
 
-  private static boolean repeatsAny(byte[] body, List<JsonPath> paths) {
+  private static boolean repeatsAny(String body, List<JsonPath> paths) {
     Set<String> seen = new HashSet<>();
     try (JsonParser parser = JSON.createParser(body)) {
       for (JsonToken token = parser.nextToken(); token != null; token = parser.nextToken()) {
@@ -124,6 +134,39 @@ public final class JsonBody {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
+  }
+
+  static boolean isUtf8(Item item) {
+    String text = item.text();
+    return text.indexOf('\uFFFD') < 0 || Arrays.equals(text.getBytes(UTF_8), item.body());
+  }
+
+  static void requireUtf8(Item item) throws RejectedException {
+    if (!isUtf8(item)) {
+      throw new RejectedException("the message is not UTF-8; set the --encoding of its input");
+    }
+  }
+
+  /**
+   * An object with this text in its {@link #TEXT_FIELD}, where bytes above 127 stay as they are.
+   */
+  static byte[] wrapping(byte[] text) {
+    byte[] json = bytes(Map.of(TEXT_FIELD, new String(text, ISO_8859_1)));
+    return new String(json, UTF_8).getBytes(ISO_8859_1);
+  }
+
+  /** Appends fields to the bytes of an object that is not empty, without decoding them. */
+  static byte[] extended(byte[] object, ObjectNode fields) {
+    if (fields.isEmpty()) {
+      return object;
+    }
+    int end = object.length - 1;
+    while (object[end] != '}') {
+      end--;
+    }
+    byte[] more = bytes(fields);
+    more[0] = ',';
+    return ByteBuffer.allocate(end + more.length).put(object, 0, end).put(more).array();
   }
 
   static ObjectNode empty() {

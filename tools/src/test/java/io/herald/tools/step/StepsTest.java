@@ -14,6 +14,7 @@ import io.herald.tools.pipe.Step.RejectedException;
 import io.herald.tools.step.FieldSteps.DropStep;
 import io.herald.tools.step.FieldSteps.KeepStep;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
@@ -158,5 +159,54 @@ class StepsTest {
         .isEqualTo("{\"time\":1,\"site\":\"a\",\"from\":\"orders\"}");
     Optional<Item> named = step(new AddStep(), "--host").apply(item("{}"));
     assertThat(named.orElseThrow().text()).startsWith("{\"host\":\"");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"a,b", "a, b", "a,|b", "a|,|b", "/a,/b", "a,/b"})
+  void commasSeparateFields(String words) throws Exception {
+    String body = "{\"a\":1,\"b\":2,\"a,b\":3}";
+    assertThat(changed(step(new DropStep(), words.split("\\|")), body)).isEqualTo("{\"a,b\":3}");
+    assertThat(changed(step(new KeepStep(), words.split("\\|")), body))
+        .isEqualTo("{\"a\":1,\"b\":2}");
+    assertThat(changed(step(new KeepStep(), "/a,b"), body)).isEqualTo("{\"a,b\":3}");
+  }
+
+  @Test
+  void otherListsAndOperatorsAreRejected() {
+    for (String word : new String[] {"a b", "a;b", "user.{a,b}", "pass*", "“a”"}) {
+      assertThatThrownBy(() -> step(new DropStep(), word)).hasMessageContaining("/");
+    }
+    assertThatThrownBy(() -> step(new FilterStep(), "--field=level!=info"))
+        .hasMessageContaining("'level!' must name one field");
+    assertThatThrownBy(() -> step(new FilterStep(), "--field-match=level=~err"))
+        .hasMessageContaining("= alone");
+    assertThatThrownBy(() -> step(new AddStep(), "--field=site=a,env=b"))
+        .hasMessageContaining("repeat it");
+  }
+
+  private static Item latin(String body) {
+    return item("").withBody(body.getBytes(ISO_8859_1));
+  }
+
+  /** The second word is an overlong form of UTF-8, which Jackson would decode as ")". */
+  @ParameterizedTest
+  @ValueSource(strings = {"Köln", "À©"})
+  void bytesThatAreNotUtf8AreNeverReplaced(String word) throws Exception {
+    Step add = step(new AddStep(), "--field=site=a", "--field=n=2");
+    Item object = latin("{\"city\":\"" + word + "\",\"n\":1}");
+    assertThat(add.apply(object).orElseThrow().body())
+        .asString(ISO_8859_1)
+        .isEqualTo("{\"city\":\"" + word + "\",\"n\":1,\"site\":\"a\"}");
+    Item wrapped = add.apply(latin(word + "\t")).orElseThrow();
+    assertThat(wrapped.body())
+        .asString(ISO_8859_1)
+        .isEqualTo("{\"message\":\"" + word + "\\t\",\"site\":\"a\",\"n\":\"2\"}");
+    assertThat(step(new FilterStep(), "--field=site=a").apply(wrapped)).contains(wrapped);
+    Step city = step(new FilterStep(), "--field=city=" + word);
+    for (Step step : List.of(step(new DropStep(), "n"), step(new KeepStep(), "city"), city)) {
+      assertThatThrownBy(() -> step.apply(object))
+          .isInstanceOf(RejectedException.class)
+          .hasMessageContaining("--encoding");
+    }
   }
 }
