@@ -3,12 +3,12 @@ package io.herald.tools;
 import akka.actor.ActorSystem;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.retry.LogLimit;
+import io.herald.common.text.TextFile;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.tools.pipe.Output;
 import io.herald.tools.pipe.Output.Reopening;
 import io.herald.tools.pipe.Pipe;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,9 +29,8 @@ import picocli.CommandLine;
 import picocli.CommandLine.ParameterException;
 
 /**
- * A file with one pipe per line, in the syntax of {@link PipeText}. When it changes, new pipes
- * start, removed ones stop, and the others keep running. Lines that start with {@code #} are
- * comments.
+ * A file with one {@link PipeText} per line, quoted as for {@link ShellWords}. When it changes, new
+ * pipes start, removed ones stop, and the others keep running.
  */
 final class PipeFile {
   private static final Logger LOG = LoggerFactory.getLogger(PipeFile.class);
@@ -47,13 +46,15 @@ final class PipeFile {
    */
   private static final Duration TIMEOUT = Duration.ofSeconds(1);
 
+  private static final int BYTES_MAX = 1 << 20;
+
   private final CommandLine command;
   private final Path path;
   private final long pauseNanos;
-  private final Map<String, Running> running = new LinkedHashMap<>(); // by line; guarded by this
+  private final Map<List<String>, Running> running = new LinkedHashMap<>(); // guarded by this
   private final Map<Pipe, Thread> ending = new LinkedHashMap<>(); // guarded by this
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
-  private List<String> lastLines; // null = not read yet
+  private String lastText; // null = not read yet
   private Pipe.Stats ended = Pipe.Stats.NONE; // guarded by this
 
   private static final class Running {
@@ -80,20 +81,19 @@ final class PipeFile {
    * @throws ParameterException if the file is invalid at startup; later errors are only logged
    */
   void follow(ActorSystem system) throws InterruptedException {
-    boolean isFirst = lastLines == null;
+    boolean isFirst = lastText == null;
     try {
-      List<String> lines = Files.readAllLines(path);
-      if (!lines.equals(lastLines)) {
-        lastLines = lines;
-        change(lines);
+      String text = TextFile.read(path, BYTES_MAX);
+      if (!text.equals(lastText)) {
+        lastText = text;
+        change(text);
       }
     } catch (IOException e) {
       if (isFirst) {
-        String problem = path + " cannot be read: " + PipeRun.explained(e);
-        throw new ParameterException(command, problem, e);
+        throw new ParameterException(command, e.getMessage(), e);
       }
       if (warnings.allows(System.nanoTime())) {
-        LOG.warn("{} cannot be read: {}; keeping the current pipes", path, PipeRun.explained(e));
+        LOG.warn("{}; keeping the current pipes", e.getMessage());
       }
     } catch (ParameterException e) {
       if (isFirst) {
@@ -101,7 +101,7 @@ final class PipeFile {
       }
       LOG.error("{}; keeping the current pipes", e.getMessage());
     }
-    List<String> idle = idle();
+    List<List<String>> idle = idle();
     if (!idle.isEmpty()) {
       awaitEnd(TIMEOUT);
       idle.forEach(line -> start(system, line));
@@ -109,12 +109,17 @@ final class PipeFile {
   }
 
   /** Changes nothing if any line is invalid. */
-  private void change(List<String> lines) {
-    Set<String> wanted = new LinkedHashSet<>();
-    for (int i = 0; i < lines.size(); i++) {
-      String line = lines.get(i).strip();
-      if (!line.isEmpty() && !line.startsWith("#") && wanted.add(line)) {
-        check(line, i + 1);
+  private void change(String text) {
+    List<ShellWords.Line> lines;
+    try {
+      lines = ShellWords.lines(text);
+    } catch (IllegalArgumentException e) {
+      throw new ParameterException(command, path + ":" + e.getMessage(), e);
+    }
+    Set<List<String>> wanted = new LinkedHashSet<>();
+    for (ShellWords.Line line : lines) {
+      if (wanted.add(line.words())) {
+        check(line);
       }
     }
     for (String input : shared(wanted)) {
@@ -124,7 +129,7 @@ final class PipeFile {
           input);
     }
     synchronized (this) {
-      for (String line : List.copyOf(running.keySet())) {
+      for (List<String> line : List.copyOf(running.keySet())) {
         if (!wanted.contains(line)) {
           LOG.info("ending: {}", shown(line));
           end(running.remove(line));
@@ -135,12 +140,12 @@ final class PipeFile {
   }
 
   /** Topics that several pipes consume through the same channel, as written in the lines. */
-  static Set<String> shared(Collection<String> lines) {
+  static Set<String> shared(Collection<List<String>> lines) {
     Set<List<String>> inputs = new HashSet<>();
     return lines.stream()
         .map(
             line ->
-                PipeText.words(line).stream()
+                line.stream()
                     .takeWhile(word -> !word.equals("then") && !word.equals("to"))
                     .toList())
         .filter(input -> input.get(1).equals("topic") && !inputs.add(input))
@@ -148,23 +153,19 @@ final class PipeFile {
         .collect(Collectors.toCollection(TreeSet::new));
   }
 
-  private void check(String line, int number) {
+  private void check(ShellWords.Line line) {
     try {
-      parse(line).check();
+      PipeText.parse(command, line.words()).check();
     } catch (Exception e) {
-      String problem = path + ":" + number + ": " + PipeRun.explained(e);
+      String problem = path + ":" + line.number() + ": " + PipeRun.explained(e);
       throw new ParameterException(command, problem, e);
     }
   }
 
-  private PipeText parse(String line) {
-    return PipeText.parse(command, PipeText.words(line));
-  }
-
   /** Lines whose pipes are due to be started or restarted. */
-  private synchronized List<String> idle() {
+  private synchronized List<List<String>> idle() {
     long now = System.nanoTime();
-    List<String> idle = new ArrayList<>();
+    List<List<String>> idle = new ArrayList<>();
     running.forEach(
         (line, each) -> {
           if (each.hasFailed()) {
@@ -177,7 +178,7 @@ final class PipeFile {
     return idle;
   }
 
-  private void start(ActorSystem system, String line) {
+  private void start(ActorSystem system, List<String> line) {
     boolean isAlone;
     Running each;
     synchronized (this) {
@@ -186,7 +187,7 @@ final class PipeFile {
     }
     each.retryAt = System.nanoTime() + pauseNanos;
     try {
-      PipeText text = parse(line); // parsed components cannot be reused
+      PipeText text = PipeText.parse(command, line); // parsed components cannot be reused
       Pipe pipe = Pipe.start(system, text.input(), text.steps(), text.output());
       synchronized (this) {
         each.output = text.output();
@@ -205,11 +206,7 @@ final class PipeFile {
   }
 
   /** The line without secrets, for the log. */
-  static String shown(String line) {
-    return shown(PipeText.words(line));
-  }
-
-  private static String shown(List<String> words) {
+  static String shown(List<String> words) {
     StringBuilder shown = new StringBuilder();
     boolean isSecret = false;
     for (String word : words) {

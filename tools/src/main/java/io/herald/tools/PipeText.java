@@ -224,42 +224,4 @@ record PipeText(Input input, List<Step> steps, Output output) {
         .filter(word -> word.startsWith("--") && !options.contains(word.replaceFirst("=.*", "")))
         .findFirst();
   }
-
-  /**
-   * Splits a line as a shell does: at spaces, except within quotes or after a backslash.
-   *
-   * @throws IllegalArgumentException if a quote is not closed
-   */
-  static List<String> words(String line) {
-    List<String> words = new ArrayList<>();
-    StringBuilder word = null;
-    char quote = 0;
-    for (int i = 0; i < line.length(); i++) {
-      char c = line.charAt(i);
-      if (quote == 0 && Character.isWhitespace(c)) {
-        if (word != null) {
-          words.add(word.toString());
-          word = null;
-        }
-        continue;
-      }
-      word = word == null ? new StringBuilder() : word;
-      if (c == quote) {
-        quote = 0;
-      } else if (quote == 0 && (c == '\'' || c == '"')) {
-        quote = c;
-      } else if (c == '\\' && quote != '\'' && i + 1 < line.length()) {
-        word.append(line.charAt(++i));
-      } else {
-        word.append(c);
-      }
-    }
-    if (quote != 0) {
-      throw new IllegalArgumentException("missing closing " + quote + " in: " + line);
-    }
-    if (word != null) {
-      words.add(word.toString());
-    }
-    return words;
-  }
 }

@@ -170,7 +170,7 @@ class HostileMessagesTest {
             .replace("URL", "http://127.0.0.1:" + server.getAddress().getPort())
             .replace("UDP", "127.0.0.1:" + datagrams.getLocalPort());
     return PipeText.parse(
-        new CommandLine(new PipeCommand(System.err)), PipeText.words("from stdin " + line));
+        new CommandLine(new PipeCommand(System.err)), ShellWords.split("from stdin " + line));
   }
 
   private List<Step> steps(String text) throws IOException {
@@ -207,8 +207,8 @@ class HostileMessagesTest {
         "keep n",
         "drop n.n.n",
         "filter --field=n=1",
-        "filter --field-match=n=(a|b)*c --not",
-        "filter --match=(a|b)*c",
+        "filter --field-match='n=(a|b)*c' --not",
+        "filter --match='(a|b)*c'",
         "topic logs.{n}",
         "sample 50%",
         "limit 1000000",

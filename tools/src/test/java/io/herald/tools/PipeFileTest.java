@@ -129,6 +129,14 @@ class PipeFileTest {
         .hasMessageStartingWith(file("pipes") + ":2: filter: error parsing regexp");
   }
 
+  @Test
+  void aFileFromWindowsWorks() throws Exception {
+    log("GET 200");
+    log("GET 503");
+    follow("\uFEFF" + filtered(" 5\\d\\d$", "a").replace('\'', '"') + " # errors\r");
+    awaitStored("a", "GET 503");
+  }
+
   /** The first pipe holds the positions file until it has stopped. */
   @Test
   void aPipeThatCouldNotStartLeavesNothingBehind() throws Exception {
@@ -166,12 +174,14 @@ class PipeFileTest {
   void pipesThatTakeEachOthersMessagesAreFound() {
     assertThat(
             PipeFile.shared(
-                List.of(
-                    "from topic shop to tar --output-dir=a",
-                    "from topic shop then limit 5 to kafka",
-                    "from topic shop --channel=search to null",
-                    "from files x to stdout",
-                    "from files x to null")))
+                Stream.of(
+                        "from topic shop to tar --output-dir=a",
+                        "from topic shop then limit 5 to kafka",
+                        "from topic shop --channel=search to null",
+                        "from files x to stdout",
+                        "from files x to null")
+                    .map(ShellWords::split)
+                    .toList()))
         .containsExactly("from topic shop");
   }
 
@@ -179,9 +189,10 @@ class PipeFileTest {
   void secretsAreNotLogged() {
     assertThat(
             PipeFile.shown(
-                "from topic a --consumer-opt=auth_secret,s3cret to elasticsearch --user=me:s3cret"
-                    + " --api-key @/etc/key --header 'Authorization: Bearer s3cret' --url=x"
-                    + " --url=https://h/s3cret --url https://h?k=s3cret"))
+                ShellWords.split(
+                    "from topic a --consumer-opt=auth_secret,s3cret to elasticsearch --user=me:s3cret"
+                        + " --api-key @/etc/key --header 'Authorization: Bearer s3cret' --url=x"
+                        + " --url=https://h/s3cret --url https://h?k=s3cret")))
         .doesNotContain("s3cret")
         .contains("--url=x");
   }

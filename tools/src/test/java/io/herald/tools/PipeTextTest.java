@@ -13,14 +13,16 @@ import io.herald.tools.step.LimitStep;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.ParameterException;
 
 class PipeTextTest {
   private static PipeText parse(String line) {
     CommandLine command = PartOptions.commandLine(new PipeCommand(System.err));
-    return PipeText.parse(command, PipeText.words(line));
+    return PipeText.parse(command, ShellWords.split(line));
   }
 
   @Test
@@ -102,10 +104,32 @@ class PipeTextTest {
 
   @Test
   void eachPartExplainsItself() {
-    assertThat(PipeText.help(PipeText.words("from files --help")))
+    assertThat(PipeText.help(ShellWords.split("from files --help")))
         .contains("herald pipe … from files", "--positions=FILE");
-    assertThat(PipeText.help(PipeText.words("from stdin then limit --help"))).contains("RATE");
-    assertThat(PipeText.help(PipeText.words("from stdin to --help")))
+    assertThat(PipeText.help(ShellWords.split("from stdin then limit --help"))).contains("RATE");
+    assertThat(PipeText.help(ShellWords.split("from stdin to --help")))
         .contains("stdout", "kafka", "null");
+  }
+
+  @Test
+  void everySizeTakesAUnit() {
+    List<OptionSpec> sizes =
+        Stream.of(PipeText.INPUTS, PipeText.STEPS, PipeText.OUTPUTS)
+            .flatMap(List::stream)
+            .flatMap(
+                each -> PartOptions.commandLine(each.get()).getCommandSpec().options().stream())
+            .filter(option -> option.longestName().matches(".*-(bytes|size|buffer|line)"))
+            .toList();
+    assertThat(sizes)
+        .hasSizeGreaterThan(5)
+        .allSatisfy(
+            option ->
+                assertThat(option.converters()[0].convert("1MiB"))
+                    .as(option.longestName())
+                    .hasToString("1048576"));
+    assertThatCode(() -> parse("from stdin --max-line=1MiB to file --rotate-size=100GiB"))
+        .doesNotThrowAnyException();
+    assertThatThrownBy(() -> parse("from stdin then decode gzip --max-bytes=4GiB to null"))
+        .hasMessageEndingWith("'--max-bytes': must be less than 2GiB");
   }
 }
