@@ -194,6 +194,8 @@ class AdminCommandsTest {
     assertThat(lines("topic", "apply", apply)).containsExactly("topic declared.orders: unchanged");
     Files.writeString(file, "declared.name.only:");
     assertThat(lines("topic", "apply", apply)).containsExactly("topic declared.name.only: created");
+    expectRejection(file, "declared.e: {partitions: 2.5}", "partitions: must be 1 to");
+    expectRejection(file, "declared.e: {retention-age: 1h, retention_age: 2h}", "at most once");
     expectRejection(file, "declared.orders:\n  a: [", "topics.yaml, line 2: expected");
     expectRejection(
         file, "- declared.orders", "topics.yaml: must be a map of topic names to settings");
@@ -401,6 +403,13 @@ class AdminCommandsTest {
         "channel empty t c|empty needs --yes without a terminal",
         "channel delete t|CHANNEL",
         "channel seek t c|Missing required option",
+        "channel seek t c --to=20261126|--to=20261126: this number is ambiguous",
+        "channel create t c --from=3600|--from=3600: this number is ambiguous",
+        "tail t --from=soon|--from=soon: must be a time",
+        "search t --field=level!=info|'level!' must name one field",
+        "redrive t c --field=level=error,warn|is ambiguous",
+        "dead-letters t c --field=level==error|is ambiguous",
+        "publish t --delimiter=ab|must be a single byte",
         "topic pause|TOPIC",
         "publish t x --header tenant|--header tenant: must be NAME=VALUE",
         "topic rename t|unknown command or option",

@@ -1,6 +1,10 @@
 package io.herald.http;
 
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectReader;
+import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
+import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import io.herald.broker.inspect.PreviewSettings;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig.ConfigShown;
@@ -41,6 +45,16 @@ record DeclarationBody(
   private static final String ORDERED = "ordered";
   private static final String CHANNELS = "channels";
 
+  /** Keeps the digits of a name such as 1.10, and lets no value silently replace another. */
+  private static final ObjectReader JSON =
+      HeraldJson.MAPPER
+          .reader()
+          .withFeatures(
+              DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS,
+              DeserializationFeature.FAIL_ON_READING_DUP_TREE_KEY,
+              DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
+          .without(JsonNodeFeature.STRIP_TRAILING_BIGDECIMAL_ZEROES);
+
   /** Heap for a channel or setting, in all copies that exist while a declaration is applied. */
   private static final int ENTRY_BYTES = 400;
 
@@ -57,8 +71,10 @@ record DeclarationBody(
   static DeclarationBody read(byte[] json) {
     JsonNode wanted;
     try {
-      wanted = HeraldJson.MAPPER.readTree(json);
-    } catch (IOException broken) {
+      wanted = JSON.readTree(json);
+    } catch (MismatchedInputException repeated) {
+      throw HttpError.invalid("body: must be one JSON object, without duplicate keys");
+    } catch (IOException | NumberFormatException broken) {
       throw notAnObject();
     }
     if (!wanted.isObject() && !isNothing(wanted)) {
@@ -100,7 +116,7 @@ record DeclarationBody(
   }
 
   private static int partitions(JsonNode value) {
-    int partitions = value.asInt();
+    int partitions = value.asText().matches("\\d{1,9}(\\.0)?") ? value.asInt() : 0;
     if (partitions < 1 || partitions > NsqdRoutes.PARTITIONS_MAX) {
       throw HttpError.invalid(PARTITIONS + ": must be 1 to " + NsqdRoutes.PARTITIONS_MAX);
     }
@@ -118,7 +134,8 @@ record DeclarationBody(
     if (!wanted.isObject()) {
       Stream<String> names =
           wanted.isArray()
-              ? StreamSupport.stream(wanted.spliterator(), false).map(JsonNode::asText)
+              ? StreamSupport.stream(wanted.spliterator(), false)
+                  .map(name -> text("each name in " + CHANNELS, name))
               : Stream.of(wanted.asText("").split(",")).filter(name -> !name.isBlank());
       names.forEach(name -> channels.put(channel(name.strip()), Map.of()));
       return;
@@ -155,7 +172,9 @@ record DeclarationBody(
         (written, text) -> {
           String name = written.replace('_', '-');
           try {
-            checked.put(name, known.checkGiven(name, text));
+            if (checked.put(name, known.checkGiven(name, text)) != null) {
+              throw HttpError.invalid(where + name + ": must be given at most once");
+            }
           } catch (SettingException invalid) {
             throw HttpError.invalid(where + invalid.getMessage());
           }

@@ -16,7 +16,6 @@ import io.herald.broker.inspect.DescribePartition.TopicOrder;
 import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.config.TopicSettings.WhenFull;
-import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Declared;
 import io.herald.http.response.ResponseBodies.LostSkipped;
 import io.herald.http.response.ResponseBodies.TopicDescription;
@@ -24,11 +23,8 @@ import io.herald.http.response.TopicPublishers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.Priority;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -37,11 +33,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import org.yaml.snakeyaml.LoaderOptions;
-import org.yaml.snakeyaml.Yaml;
-import org.yaml.snakeyaml.constructor.SafeConstructor;
-import org.yaml.snakeyaml.error.MarkedYAMLException;
-import org.yaml.snakeyaml.error.YAMLException;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -211,25 +202,10 @@ public final class TopicCommand extends CommandGroup {
   }
 
   private JsonNode declarations(String file) {
-    LoaderOptions options = new LoaderOptions();
-    options.setAllowDuplicateKeys(false); // otherwise the last one would win
-    try (InputStream in = file.equals("-") ? System.in : Files.newInputStream(Path.of(file))) {
-      Object read = new Yaml(new SafeConstructor(options)).load(in);
-      if (read instanceof Map) {
-        return HeraldJson.MAPPER.valueToTree(read);
-      }
-      throw new ParameterException(
-          spec.commandLine(), file + ": must be a map of topic names to settings");
-    } catch (IOException unreadable) {
-      throw new ParameterException(spec.commandLine(), file + ": cannot be read", unreadable);
-    } catch (MarkedYAMLException broken) {
-      int line = broken.getProblemMark().getLine() + 1;
-      throw new ParameterException(
-          spec.commandLine(), file + ", line " + line + ": " + broken.getProblem(), broken);
-    } catch (YAMLException broken) {
-      throw new ParameterException(spec.commandLine(), file + ": is not valid YAML", broken);
-    } catch (StackOverflowError endless) {
-      throw new ParameterException(spec.commandLine(), file + ": an alias contains itself");
+    try {
+      return DeclarationFile.read(file, System.in);
+    } catch (IOException wrong) {
+      throw new ParameterException(spec.commandLine(), wrong.getMessage(), wrong);
     }
   }
 
