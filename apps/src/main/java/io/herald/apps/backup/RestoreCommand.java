@@ -87,8 +87,8 @@ public final class RestoreCommand implements Callable<Integer> {
   @Option(
       names = "--promote",
       description =
-          "Bring a standby directory to the last point, and mark the original site as superseded."
-              + " Its herald backup --follow then freezes it.")
+          "Bring a standby directory to the last point, or to that of --at, and mark the original"
+              + " site as superseded. Its herald backup --follow then freezes it.")
   private boolean promotes;
 
   @Mixin private FollowOptions follow;
@@ -122,15 +122,17 @@ public final class RestoreCommand implements Callable<Integer> {
         return restore(this::fromFile);
       }
       try (Destination destination = destinations.open(location)) {
+        if (time.isPresent()) {
+          requirePast(time.get(), destination.select(time).endedMillis());
+        }
         if (follows || promotes) {
-          Optional<PointCheck.Result> result = asStandby(destination);
+          Optional<PointCheck.Result> result = asStandby(destination, time);
           if (result.isEmpty()) {
             err.println(dataPath + " has been handed over to herald restore --promote");
           }
           return result.map(this::end).orElse(0);
         }
         PointKey point = destination.select(time);
-        time.ifPresent(it -> requirePast(it, point.endedMillis()));
         destination.checkFormat(point);
         return restore((topics, directory) -> fromPoint(destination, point, topics, directory));
       }
@@ -147,8 +149,8 @@ public final class RestoreCommand implements Callable<Integer> {
     boolean isStandby = follows || promotes;
     node.require(!(follows && promotes), "--follow cannot be combined with --promote");
     node.require(
-        !isStandby || (topic == null && at == null),
-        "--follow and --promote cannot be combined with --topic or --at");
+        !isStandby || topic == null, "--follow and --promote cannot be combined with --topic");
+    node.require(!follows || at == null, "--follow cannot be combined with --at");
     node.require(follows || !follow.isUsed(), "--metrics-address needs --follow");
     node.require(
         !isStandardInput() || (!isStandby && topic == null && at == null),
@@ -241,11 +243,12 @@ public final class RestoreCommand implements Callable<Integer> {
     return damage.isEmpty() ? 0 : 1;
   }
 
-  private Optional<PointCheck.Result> asStandby(Destination destination) throws IOException {
+  private Optional<PointCheck.Result> asStandby(Destination destination, Optional<Instant> time)
+      throws IOException {
     var output = new StandbyOutput(dataPath, err);
     var standby = new Standby(destination, dataPath, archive, output);
     if (promotes) {
-      return Optional.of(standby.promote(BackupText.progress("restored", err)));
+      return Optional.of(standby.promote(time, BackupText.progress("restored", err)));
     }
     StopSignals signals = StopSignals.install();
     Optional<MetricsServer> metrics = follow.serveMetrics();

@@ -92,7 +92,8 @@ final class SimulatedPromotion {
     Destination destination = new SlowStore(operator).open();
     try {
       PointCheck.Result result =
-          new Standby(destination, directory, null, standby).promote(Progress.NONE);
+          new Standby(destination, directory, null, standby)
+              .promote(Optional.empty(), Progress.NONE);
       PointKey agreed = destination.promoted().orElseThrow();
       run.note("the standby is promoted at " + agreed);
       if (result.point().id() != agreed.id() || (promoted != null && !promoted.equals(agreed))) {

@@ -246,6 +246,10 @@ public final class Destination implements AutoCloseable {
    */
   PointKey promote(PointKey proposed) throws IOException {
     for (int attempt = 1; promotion().isEmpty(); attempt++) {
+      if (listAround(proposed.number()).stream().noneMatch(it -> it.id() == proposed.id())) {
+        // No other standby could restore it.
+        throw new BackupException(Kind.NO_POINT, "the point has expired meanwhile; promote again");
+      }
       try {
         bucket.putSmallIfAbsent(
             SUPERSEDED,

@@ -4,12 +4,14 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.common.format.LaterFormatException;
 import io.herald.common.retry.Backoff;
+import io.herald.persistence.backup.BackupException.Kind;
 import io.herald.persistence.backup.PointSink.Progress;
 import io.herald.persistence.journal.DataDirectoryException;
 import io.herald.persistence.journal.RestoredStore;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Optional;
 import java.util.Set;
 import org.slf4j.Logger;
@@ -142,7 +144,7 @@ public final class Standby {
   private void awaitFirstPoint(StopRequest stop) throws IOException {
     do {
       try {
-        checkDestination();
+        checkDestination(Optional.empty());
         return;
       } catch (LaterFormatException later) {
         throw later;
@@ -154,10 +156,12 @@ public final class Standby {
   }
 
   /** Opening the directory makes it incomplete, so first see that there is a readable point. */
-  private void checkDestination() throws IOException {
-    PointKey newest = destination.select(Optional.empty());
-    destination.checkFormat(newest);
-    var unused = destination.promoted();
+  private void checkDestination(Optional<Instant> at) throws IOException {
+    Optional<PointKey> promoted = destination.promoted();
+    if (promoted.isPresent()) {
+      requireSelected(promoted.get(), at);
+    }
+    destination.checkFormat(destination.select(at));
   }
 
   private Restore open() throws IOException {
@@ -186,24 +190,48 @@ public final class Standby {
   /**
    * Completes the directory at the same point as all others, and fences the original site. It
    * fences only once the directory is at a point, or a full disk would leave no site that serves.
+   *
+   * @param at selects the newest point that ended by this time; empty for the newest of all
    */
-  public PointCheck.Result promote(Progress progress) throws IOException {
-    checkDestination();
+  public PointCheck.Result promote(Optional<Instant> at, Progress progress) throws IOException {
+    checkDestination(at);
     try (var request = new PromotionRequest(directory);
         Restore restore = openToPromote(request)) {
       PointKey ready = null;
       for (int n = 0; n < CATCH_UPS_MAX && destination.promotion().isEmpty(); n++) {
-        PointKey newest = destination.select(Optional.empty());
-        if (newest.equals(ready)) {
+        PointKey wanted = destination.select(at);
+        if (wanted.equals(ready)) {
           break;
         }
-        restore.moveTo(newest, progress);
-        ready = newest;
+        moveBeforePromotion(restore, wanted, progress);
+        ready = wanted;
       }
       PointKey agreed =
           ready == null ? destination.promoted().orElseThrow() : destination.promote(ready);
+      requireSelected(agreed, at);
       restore.moveTo(agreed, progress);
       return restore.complete();
+    }
+  }
+
+  private static void moveBeforePromotion(Restore restore, PointKey point, Progress progress)
+      throws IOException {
+    try {
+      restore.moveTo(point, progress);
+    } catch (BackupException failure) {
+      throw failure.kind() == Kind.DAMAGED
+          ? new BackupException(
+              Kind.DAMAGED, failure.getMessage() + ". Choose an earlier point with --at")
+          : failure;
+    }
+  }
+
+  /** An operator who has chosen a time must not get another promotion's point instead. */
+  private void requireSelected(PointKey agreed, Optional<Instant> at) throws IOException {
+    if (at.isPresent() && destination.select(at).id() != agreed.id()) {
+      throw new IOException(
+          "%s has been promoted with the point that ended at %s; omit --at to use that point"
+              .formatted(destination.location(), Instant.ofEpochMilli(agreed.endedMillis())));
     }
   }
 

@@ -384,6 +384,55 @@ class FollowerTest {
   }
 
   @Test
+  void anEarlierPointCanBePromotedIfTheNewestLacksAnObject() throws Exception {
+    Partition partition = store.partition("t");
+    Follower follower = follower(LONG);
+    PointKey intact = take(follower).key();
+    Map<String, String> expected = store.contents();
+    Set<String> used = Set.copyOf(objects.keySet());
+    Await.until("time has passed", () -> System.currentTimeMillis() > intact.endedMillis() + 1);
+    partition.publish(noise(new Random(1), 300_000));
+    PointKey newest = take(follower).key();
+    objects.keySet().removeIf(key -> key.startsWith(DataKey.PREFIX) && !used.contains(key));
+
+    assertThatThrownBy(() -> promote("a", null)).hasMessageContainingAll("is missing", "--at");
+    assertThat(destination.promoted()).isEmpty();
+    assertThat(promote("a", intact)).isEqualTo(expected);
+
+    assertThat(destination.promoted()).contains(intact);
+    assertThat(promote("b", null)).isEqualTo(expected);
+    assertThatThrownBy(() -> promote("c", newest)).hasMessageContaining("omit --at");
+    assertThat(directory.resolve("c")).doesNotExist();
+  }
+
+  /** Returns the contents of the promoted directory. {@code at} is null for the newest point. */
+  private Map<String, String> promote(String name, PointKey at) throws IOException {
+    Optional<Instant> time =
+        Optional.ofNullable(at).map(point -> Instant.ofEpochMilli(point.endedMillis()));
+    var standby = new Standby(destination, directory.resolve(name), null, null);
+    assertThat(standby.promote(time, Progress.NONE).damage()).isEmpty();
+    return BackedUpStore.contents(directory.resolve(name));
+  }
+
+  @Test
+  void aPointThatHasExpiredDuringItsPromotionFencesNothing() throws Exception {
+    store.partition("t");
+    Follower follower = follower(Duration.ofMillis(1));
+    PointKey slow = take(follower).key();
+    Await.until(
+        "it has expired",
+        () -> {
+          var unused = take(follower);
+          follower.expire();
+          return !destination.points().contains(slow);
+        });
+
+    assertThatThrownBy(() -> destination.promote(slow)).hasMessageContaining("has expired");
+
+    assertThat(destination.promotion()).isEmpty();
+  }
+
+  @Test
   void theLastPointBeforeAnOutageIsKeptAndASupersededSiteExpiresNothing() throws Exception {
     store.partition("t");
     Duration keep = Duration.ofMillis(20);
@@ -602,7 +651,7 @@ class FollowerTest {
         follower::expire,
         () ->
             new Standby(destination, directory.resolve("promoted"), null, null)
-                .promote(Progress.NONE));
+                .promote(Optional.empty(), Progress.NONE));
     if (key.equals(Destination.HEAD)) {
       assertAreLater(
           destination::points,
