@@ -4,9 +4,14 @@ import java.math.BigInteger;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /** An IP address range in CIDR notation, such as {@code 10.0.0.0/8} or {@code fd00::/8}. */
 public record AddressRange(InetAddress first, int prefixBits) {
+  private static final String OCTET = "(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)";
+  private static final Pattern RANGE =
+      Pattern.compile(
+          "(?:(?:" + OCTET + "\\.){3}" + OCTET + "|\\p{XDigit}*:[\\p{XDigit}:.]*)/\\d{1,3}");
 
   /** Parses a range; throws IllegalArgumentException if it is invalid. */
   public static AddressRange parse(String text) {
@@ -18,13 +23,15 @@ public record AddressRange(InetAddress first, int prefixBits) {
   }
 
   private static Optional<AddressRange> find(String text) {
-    if (!text.matches("[0-9a-fA-F:.]*[:.][0-9a-fA-F:.]*/[0-9]{1,3}")) {
-      return Optional.empty(); // a host name would trigger a DNS lookup
+    // Anything else would trigger a DNS lookup, or be completed: 10.1 means 10.0.0.1 to the JDK.
+    if (!RANGE.matcher(text).matches()) {
+      return Optional.empty();
     }
     int slash = text.indexOf('/');
     int bits = Integer.parseInt(text.substring(slash + 1));
     try {
-      InetAddress first = InetAddress.getByName(text.substring(0, slash));
+      String host = text.substring(0, slash);
+      InetAddress first = InetAddress.getByName(host.contains(":") ? "[" + host + "]" : host);
       return bits <= first.getAddress().length * Byte.SIZE
           ? Optional.of(new AddressRange(first, bits))
           : Optional.empty();

@@ -82,7 +82,7 @@ public record ClusterSettings(
                   + " each other with certificates instead of --cluster-secret.");
 
   static final Setting<List<Endpoint>> CLUSTER_SEED =
-      Setting.of("cluster-seed", ValueType.listOf(ValueType.NODE), List.of())
+      Setting.of("cluster-seed", ValueType.listOf(ValueType.NODE).separatedByCommas(), List.of())
           .describedAs(
               "Herald node to join, written exactly as that node's --cluster-address; may"
                   + " be repeated. This node starts even if the seed"

@@ -2,6 +2,7 @@ package io.herald.config;
 
 import io.herald.common.http.HttpUrl;
 import java.util.List;
+import java.util.regex.Pattern;
 
 /**
  * An unvalidated value for a setting, from one source.
@@ -10,6 +11,8 @@ import java.util.List;
  *     HERALD_TCP_ADDRESS}
  */
 record GivenValue(String name, String written, List<String> texts, SettingOrigin origin) {
+  private static final Pattern QUOTED = Pattern.compile("['\"‘’‚“”„].*['\"‘’“”]");
+
   GivenValue {
     texts = List.copyOf(texts);
   }
@@ -26,6 +29,16 @@ record GivenValue(String name, String written, List<String> texts, SettingOrigin
     return type.equals(ValueType.SECRET)
         ? new GivenValue(name, written, List.of(Secrets.MASK), origin)
         : this;
+  }
+
+  /** Rejects quotes that the source did not remove, as in Docker's environment files. */
+  void requireNoQuotes(ValueType<?> type) {
+    if (QUOTED.matcher(text()).matches() || texts.stream().anyMatch(QUOTED.asMatchPredicate())) {
+      throw masked(type).reject(
+          origin.kind() == SettingOrigin.Kind.CONFIG_FILE
+              ? "the quotes would be part of the value; HOCON has only straight double quotes"
+              : "the quotes would be part of the value; remove them");
+    }
   }
 
   SettingException reject(String problem) {

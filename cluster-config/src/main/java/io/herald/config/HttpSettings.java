@@ -29,7 +29,7 @@ public record HttpSettings(
                   + " empty = disabled.");
 
   static final Setting<List<String>> ALLOWED_HOST =
-      Setting.of("allowed-host", ValueType.listOf(TEXT), List.<String>of())
+      Setting.of("allowed-host", ValueType.listOf(TEXT).separatedByCommas(), List.<String>of())
           .matching(
               hosts -> hosts.stream().allMatch(host -> host.matches(HOST)),
               "a host name or an IP address, without a port")

@@ -3,6 +3,7 @@ package io.herald.config;
 import static java.util.stream.Collectors.partitioningBy;
 import static java.util.stream.Collectors.toUnmodifiableMap;
 
+import io.herald.common.text.NameSuggestion;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -61,6 +62,11 @@ public final class SettingTable {
 
   static Optional<Setting<?>> byNsqdKey(String key) {
     return Optional.ofNullable(BY_NSQD_KEY.get(key));
+  }
+
+  /** The setting that a misspelled name may mean. */
+  static Optional<String> near(String name) {
+    return NameSuggestion.near(name, all().stream().map(Setting::name).toList());
   }
 
   private static List<Setting<?>> join(List<Setting<?>> first, List<Setting<?>> second) {

@@ -1,21 +1,10 @@
 package io.herald.config;
 
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigObject;
-import com.typesafe.config.ConfigParseOptions;
-import com.typesafe.config.ConfigSyntax;
-import com.typesafe.config.ConfigValue;
-import io.herald.common.text.NameSuggestion;
-import java.io.File;
-import java.io.IOException;
+import io.herald.common.text.TextFile;
 import java.lang.reflect.RecordComponent;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -27,10 +16,6 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.tomlj.Toml;
-import org.tomlj.TomlArray;
-import org.tomlj.TomlParseResult;
-import org.tomlj.TomlPosition;
 
 /**
  * Loads settings from all sources. The order of precedence is flags, environment, {@code --config},
@@ -55,14 +40,6 @@ public final class SettingsLoader {
   /** nsqd accepts these without a value, which an unset variable in a Compose file causes. */
   private static final Set<Setting<?>> DEFAULT_IF_EMPTY =
       Set.of(BrokerSettings.BROADCAST_ADDRESS, NodeSettings.DATA_PATH);
-
-  /** The names of the settings that protect a server from its clients, and their misspellings. */
-  private static final Pattern SECURITY =
-      Pattern.compile(
-          "(http-client-)?tls(-.*)?|auth(-.*)?|admin-users?|acl-http-header|allow-config-from-cidr");
-
-  private static final List<String> CLUSTER_SECURITY =
-      List.of("cluster-secret", "cluster-tls-path");
 
   private final Program program;
   private final Map<String, Object> valuesByName = new HashMap<>();
@@ -96,7 +73,7 @@ public final class SettingsLoader {
         .ifPresent(given -> readConfig(given, loader.warnings).forEach(loader::takeNodeSetting));
     named(NSQD_CONFIG, flags, variables)
         .ifPresent(
-            given -> NsqdTomlSource.read(program, given, loader.warnings).forEach(loader::take));
+            given -> new NsqdTomlSource(program, ConfigText.of(given), loader.warnings).read().forEach(loader::take));
     SettingTable.all().forEach(loader::fallBack);
     UpstreamSettings.ALL.forEach(loader::fallBack);
     if (program.isNode()) {
@@ -116,24 +93,12 @@ public final class SettingsLoader {
     environment.forEach(
         (key, text) -> {
           if (key.startsWith(EnvironmentSource.PREFIX)
-              && isSecurity(EnvironmentSource.name(key), text)) {
+              && SecuritySettings.isSet(EnvironmentSource.name(key), text)) {
             throw new SettingException(
                 "%s (environment): %s takes settings only from flags; unset this variable"
                     .formatted(key, command));
           }
         });
-  }
-
-  private static boolean isSecurity(String name, String text) {
-    return SECURITY.matcher(name).matches() && !text.matches("(?i)|none|false");
-  }
-
-  /** The message omits the value, which may be a secret. */
-  private static SettingException unsupported(
-      String written, SettingOrigin origin, String program) {
-    return new SettingException(
-        "%s (%s): %s does not support this security setting; remove it, or see herald start --help-all"
-            .formatted(written, origin, program));
   }
 
   /**
@@ -142,19 +107,20 @@ public final class SettingsLoader {
    */
   private void takeNodeSetting(GivenValue given) {
     boolean isSecurity =
-        isSecurity(given.name(), given.text())
-            || (CLUSTER_SECURITY.contains(given.name()) && !given.text().isEmpty());
+        SecuritySettings.isSet(given.name(), given.text())
+            || (SecuritySettings.CLUSTER.contains(given.name()) && !given.text().isEmpty());
     if (isSecurity && program.setting(given.name()).isEmpty()) {
-      throw unsupported(given.written(), given.origin(), program.word());
+      throw SecuritySettings.unsupported(given.written(), given.origin(), program.word());
     }
     take(given);
   }
 
   /** Reads a Herald or nsqd config file, because nsqd's flag has the same name. */
   private static List<GivenValue> readConfig(GivenValue named, List<String> warnings) {
-    return NsqdTomlSource.isNsqdFile(named.text())
-        ? NsqdTomlSource.read(Program.NSQD, named, warnings)
-        : HoconSource.read(named);
+    ConfigText file = ConfigText.of(named);
+    return file.isNsqdFile()
+        ? new NsqdTomlSource(Program.NSQD, file, warnings).read()
+        : new HoconSource(file, warnings).read();
   }
 
   /** The file that a setting points to; an empty name means no file. */
@@ -177,6 +143,9 @@ public final class SettingsLoader {
         SettingTable.byName(given.name())
             .or(() -> UpstreamSettings.byName(given.name()))
             .orElseThrow();
+    if (!setting.type().equals(ValueType.SECRET)) { // a password may be in quotes
+      given.requireNoQuotes(setting.type());
+    }
     if (!given.text().isEmpty() || !DEFAULT_IF_EMPTY.contains(setting)) {
       valuesByName.putIfAbsent(setting.name(), read(setting, given));
       originsByName.putIfAbsent(setting.name(), given.origin());
@@ -376,7 +345,7 @@ public final class SettingsLoader {
           throw new SettingException(
               "--" + name + " (flag): needs a value: " + setting.validRange());
         }
-        textsByName.computeIfAbsent(name, key -> new ArrayList<>()).add(text);
+        textsByName.computeIfAbsent(name, key -> new ArrayList<>()).add(TextFile.line(text));
       }
       List<GivenValue> given = new ArrayList<>();
       textsByName.forEach(
@@ -389,7 +358,7 @@ public final class SettingsLoader {
 
     private static SettingException unknown(Program program, String name) {
       String hint =
-          nearSetting(name)
+          SettingTable.near(name)
               .filter(near -> program.setting(near).isPresent())
               .map(near -> "did you mean --" + near + "?")
               .orElse(
@@ -398,10 +367,6 @@ public final class SettingsLoader {
                       : program.word() + " --help lists all flags");
       return new SettingException("unknown flag --" + name + ": " + hint);
     }
-  }
-
-  private static Optional<String> nearSetting(String name) {
-    return NameSuggestion.near(name, SettingTable.all().stream().map(Setting::name).toList());
   }
 
   /**
@@ -432,7 +397,7 @@ public final class SettingsLoader {
           if (SettingTable.byEnvironment(key).isPresent() || UnusedFlag.byName(name).isPresent()) {
             given.add(
                 new GivenValue(
-                    name, key, texts(name, variable.getValue()), SettingOrigin.ENVIRONMENT));
+                    name, key, texts(name, TextFile.line(variable.getValue())), SettingOrigin.ENVIRONMENT));
           } else if (!SERVICE_LINK.matcher(key).matches()) {
             throw unknown(key, name);
           }
@@ -452,7 +417,7 @@ public final class SettingsLoader {
             if (COMMANDS.matcher(key).matches()
                 && !key.equals("HERALD_SERVER")
                 && !text.isEmpty()) {
-              throw unsupported(key, SettingOrigin.ENVIRONMENT, Program.NSQADMIN.word());
+              throw SecuritySettings.unsupported(key, SettingOrigin.ENVIRONMENT, Program.NSQADMIN.word());
             }
           });
     }
@@ -460,173 +425,16 @@ public final class SettingsLoader {
     private static List<String> texts(String name, String value) {
       boolean repeatable =
           SettingTable.byName(name).map(setting -> setting.type().repeatable()).orElse(false);
-      return repeatable ? Arrays.asList(value.split(",", -1)) : List.of(value);
+      return repeatable ? ValueType.elements(value) : List.of(value);
     }
 
     private static SettingException unknown(String key, String name) {
       String hint =
-          nearSetting(name)
+          SettingTable.near(name)
               .flatMap(SettingTable::byName)
               .<String>map(near -> "did you mean " + near.environmentName() + "?")
               .orElse("herald start --help-all lists all settings");
       return new SettingException("unknown variable " + key + " (environment): " + hint);
-    }
-  }
-
-  /** Reads Herald's config file: HOCON with flat kebab-case keys under {@code herald}. */
-  private record HoconSource(String file) {
-    private static final String ROOT = "herald";
-
-    /** Reads the file that a setting points to. */
-    static List<GivenValue> read(GivenValue named) {
-      String file = named.text();
-      if (!new File(file).canRead() || new File(file).isDirectory()) {
-        throw named.reject("must be a readable file");
-      }
-      try {
-        Config config =
-            ConfigFactory.parseFile(
-                    new File(file),
-                    ConfigParseOptions.defaults()
-                        .setSyntax(ConfigSyntax.CONF)
-                        .setAllowMissing(false))
-                .resolve();
-        return new HoconSource(file).read(config.root());
-      } catch (ConfigException unreadable) {
-        throw named.reject("must be a HOCON file: " + unreadable.getMessage());
-      }
-    }
-
-    private List<GivenValue> read(ConfigObject root) {
-      List<GivenValue> given = new ArrayList<>();
-      for (Map.Entry<String, ConfigValue> top : new TreeMap<>(root).entrySet()) {
-        if (!top.getKey().equals(ROOT)) {
-          throw foreign(top.getKey(), top.getValue());
-        }
-        if (!(top.getValue() instanceof ConfigObject herald)) {
-          throw new SettingException(
-              "herald (" + origin(top.getValue()) + "): must be an object: herald { key = value }");
-        }
-        new TreeMap<>(herald).forEach((key, value) -> given.add(one(key, value)));
-      }
-      return given;
-    }
-
-    private GivenValue one(String key, ConfigValue value) {
-      boolean known =
-          SettingTable.byName(key).filter(setting -> !FILES.contains(setting)).isPresent();
-      if (!known && UnusedFlag.byName(key).isEmpty()) {
-        throw unknown(key, value);
-      }
-      List<String> texts = new ArrayList<>();
-      if (value.unwrapped() instanceof List<?> list) {
-        list.forEach(element -> texts.add(String.valueOf(element)));
-      } else {
-        texts.add(String.valueOf(value.unwrapped()));
-      }
-      if (texts.isEmpty()) {
-        texts.add("");
-      }
-      return new GivenValue(key, ROOT + "." + key, texts, origin(value));
-    }
-
-    private SettingException unknown(String key, ConfigValue value) {
-      String hint =
-          nearSetting(key)
-              .map(near -> "did you mean " + ROOT + "." + near + "?")
-              .orElse("herald start --help-all lists all settings");
-      return new SettingException(
-          "unknown key herald." + key + " (" + origin(value) + "): " + hint);
-    }
-
-    private SettingException foreign(String key, ConfigValue value) {
-      String hint =
-          SettingTable.byNsqdKey(key).isPresent()
-              ? "to load an nsqd file, use --nsqd-config"
-              : "settings belong inside herald { ... }";
-      return new SettingException("unknown key " + key + " (" + origin(value) + "): " + hint);
-    }
-
-    private SettingOrigin origin(ConfigValue value) {
-      return SettingOrigin.file(SettingOrigin.Kind.CONFIG_FILE, file, value.origin().lineNumber());
-    }
-  }
-
-  /**
-   * Reads an nsqd config file. Keys are flag names with underscores, except {@code id} for node-id,
-   * and durations are strings or whole milliseconds. Unknown keys are ignored, as in nsqd, but
-   * cause a warning.
-   */
-  private record NsqdTomlSource(Program program, String file, List<String> warnings) {
-    /** Whether a file is TOML with an nsqd key at the top level, which a Herald file never has. */
-    static boolean isNsqdFile(String file) {
-      Path path = Path.of(file);
-      if (!Files.isRegularFile(path) || !Files.isReadable(path)) {
-        return false;
-      }
-      try {
-        TomlParseResult toml = Toml.parse(path);
-        return !toml.hasErrors()
-            && toml.keySet().stream().anyMatch(key -> Program.NSQD.settingOfKey(key).isPresent());
-      } catch (IOException unreadable) {
-        return false; // the HOCON reader reports the error
-      }
-    }
-
-    /** Reads the file that a setting points to, and adds a warning for each unknown key. */
-    static List<GivenValue> read(Program program, GivenValue named, List<String> warnings) {
-      Path path = Path.of(named.text());
-      if (!Files.isReadable(path) || Files.isDirectory(path)) {
-        throw named.reject("must be a readable file");
-      }
-      try {
-        TomlParseResult toml = Toml.parse(path);
-        if (toml.hasErrors()) {
-          throw named.reject("must be a TOML file: " + toml.errors().get(0));
-        }
-        return new NsqdTomlSource(program, named.text(), warnings).read(toml);
-      } catch (IOException unreadable) {
-        throw named.reject("must be a readable file: " + unreadable.getMessage());
-      }
-    }
-
-    private List<GivenValue> read(TomlParseResult toml) {
-      List<GivenValue> given = new ArrayList<>();
-      for (String key : toml.keySet()) {
-        SettingOrigin origin = origin(toml.inputPositionOf(List.of(key)));
-        Object value = toml.get(List.of(key));
-        Optional<Setting<?>> setting = program.settingOfKey(key);
-        if (setting.isPresent()) {
-          given.add(new GivenValue(setting.get().name(), key, texts(setting.get(), value), origin));
-        } else {
-          String original = program == Program.HERALD ? "nsqd" : program.word();
-          String name = key.replace('_', '-');
-          if (isSecurity(name, String.valueOf(value)) || CLUSTER_SECURITY.contains(name)) {
-            throw unsupported(key, origin, "the config file of " + original);
-          }
-          warnings.add(
-              "%s (%s): ignored, because %s has no such key".formatted(key, origin, original));
-        }
-      }
-      return given;
-    }
-
-    private static List<String> texts(Setting<?> setting, Object value) {
-      if (value instanceof Long number && setting.fallback().get() instanceof Duration) {
-        return List.of(number + "ms");
-      }
-      if (!(value instanceof TomlArray array)) {
-        return List.of(String.valueOf(value));
-      }
-      List<String> texts = array.toList().stream().map(String::valueOf).toList();
-      return setting.type().repeatable() && !texts.isEmpty()
-          ? texts
-          : List.of(String.join(",", texts));
-    }
-
-    private SettingOrigin origin(TomlPosition position) {
-      return SettingOrigin.file(
-          SettingOrigin.Kind.NSQD_FILE, file, position == null ? 0 : position.line());
     }
   }
 }

@@ -14,13 +14,13 @@ import java.util.Optional;
 public record UpstreamSettings(
     List<Endpoint> upstreamLookupds, List<Endpoint> upstreamNsqds, boolean upstreamUnverified) {
   static final Setting<List<Endpoint>> UPSTREAM_LOOKUPDS =
-      Setting.of("upstream-lookupds", listOf(ENDPOINT), List.of())
+      Setting.of("upstream-lookupds", listOf(ENDPOINT).separatedByCommas(), List.of())
           .describedAs(
               "HTTP address of an nsqlookupd or a Herald node (port 4161) from which to"
                   + " discover nsqd instances; may be repeated.");
 
   static final Setting<List<Endpoint>> UPSTREAM_NSQDS =
-      Setting.of("upstream-nsqds", listOf(ENDPOINT), List.of())
+      Setting.of("upstream-nsqds", listOf(ENDPOINT).separatedByCommas(), List.of())
           .describedAs(
               "HTTP address of an nsqd or a Herald node (port 4151), if there is no"
                   + " nsqlookupd; may be repeated.");

@@ -42,7 +42,11 @@ record ValueType<T>(
   static final ValueType<String> SERVER = single("text", "text", text -> text, HttpUrl::shown);
 
   static final ValueType<Path> PATH =
-      single("path", "a path", text -> Path.of(nonEmpty(text)), Path::toString);
+      single(
+          "path",
+          "a path without spaces around it, or a leading ~ or $, which only a shell expands",
+          ValueType::parsePath,
+          Path::toString);
   static final ValueType<Endpoint> ENDPOINT =
       single(
           "host:port",
@@ -177,6 +181,22 @@ record ValueType<T>(
         null);
   }
 
+  /** The same list type for elements that have no commas, so that one text may list several. */
+  ValueType<T> separatedByCommas() {
+    return new ValueType<>(
+        label,
+        form,
+        texts -> parser.apply(elements(String.join(",", texts))),
+        writer,
+        repeatable,
+        alone);
+  }
+
+  /** The elements of a list that is written as one text. */
+  static List<String> elements(String text) {
+    return Stream.of(text.split(",", -1)).map(String::strip).toList();
+  }
+
   /**
    * Converts a constant's name to its spelling in settings: {@code TCP_HTTPS} becomes {@code
    * tcp-https}.
@@ -198,11 +218,11 @@ record ValueType<T>(
     };
   }
 
-  private static String nonEmpty(String text) {
-    if (text.isEmpty()) {
-      throw new IllegalArgumentException("empty");
+  private static Path parsePath(String text) {
+    if (!text.matches("[^~$\\s]\\P{Cc}*(?<!\\s)")) {
+      throw new IllegalArgumentException("not a path: " + text);
     }
-    return text;
+    return Path.of(text);
   }
 
   /** As in Go's flag package, the last value wins if a flag is repeated. */

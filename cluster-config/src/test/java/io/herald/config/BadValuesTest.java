@@ -132,9 +132,7 @@ class BadValuesTest {
     assertThat(rejectionOf("herald {\n\n  nod-id = 9\n}"))
         .isEqualTo("unknown key herald.nod-id (config file FILE:3): did you mean herald.node-id?");
     assertThat(rejectionOf("tcp_address = 0.0.0.0"))
-        .isEqualTo(
-            "unknown key tcp_address (config file FILE:1): to load an nsqd file, use"
-                + " --nsqd-config");
+        .startsWith("--config=FILE (flag): must be a TOML file: ");
     assertThat(rejectionOf("node-id = 4"))
         .isEqualTo(
             "unknown key node-id (config file FILE:1): settings belong inside herald { ... }");
@@ -167,9 +165,9 @@ class BadValuesTest {
   @Test
   void rejectsAMissingFile() {
     assertThat(rejection(List.of("--config=/nowhere/herald.conf")))
-        .isEqualTo("--config=/nowhere/herald.conf (flag): must be a readable file");
+        .isEqualTo("--config=/nowhere/herald.conf (flag): /nowhere/herald.conf does not exist");
     assertThat(rejection(Map.of("HERALD_NSQD_CONFIG", "/nowhere/nsqd.cfg")))
-        .isEqualTo("HERALD_NSQD_CONFIG=/nowhere/nsqd.cfg (environment): must be a readable file");
+        .isEqualTo("HERALD_NSQD_CONFIG=/nowhere/nsqd.cfg (environment): /nowhere/nsqd.cfg does not exist");
   }
 
   @Test

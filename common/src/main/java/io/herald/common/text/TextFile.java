@@ -47,7 +47,12 @@ public final class TextFile {
 
   /** Reads a stream such as standard input, and leaves it open. Messages call it {@code name}. */
   public static String read(String name, InputStream in, int bytesMax) throws IOException {
-    return decode(name, limited(name, in.readNBytes(bytesMax + 1), bytesMax));
+    return decode(name, bytes(name, in, bytesMax));
+  }
+
+  /** Reads a stream without decoding it, and leaves it open. */
+  public static byte[] bytes(String name, InputStream in, int bytesMax) throws IOException {
+    return limited(name, in.readNBytes(bytesMax + 1), bytesMax);
   }
 
   /** Reads a file without decoding it. The file may be a pipe or an endless device. */
@@ -97,6 +102,18 @@ public final class TextFile {
     } catch (IOException impossible) {
       throw new UncheckedIOException(impossible);
     }
+  }
+
+  /**
+   * A value that may have come from a file through {@code $(cat FILE)}, an environment file or a
+   * Kubernetes Secret, without that file's byte order mark and line end.
+   */
+  public static String line(String value) {
+    int end = value.length();
+    while (end > 0 && "\r\n".indexOf(value.charAt(end - 1)) >= 0) {
+      end--;
+    }
+    return value.substring(value.startsWith("\uFEFF") ? 1 : 0, end);
   }
 
   private static byte[] limited(String name, byte[] bytes, int bytesMax) throws IOException {
