@@ -417,7 +417,7 @@ class AdminCommandsTest {
         "publish t x --delay=soon|'--delay': must be a duration such as 500ms",
         "topic list --server=ftp://a|--server=ftp://a: must be an http:// or https:// URL",
         "topic list --token=a --token-file=b|mutually exclusive",
-        "topic list --token-file=/does/not/exist|--token-file: cannot read /does/not/exist",
+        "topic list --token-file=/does/not/exist|--token-file: /does/not/exist does not exist",
         "topic list --tls-cert=c|--tls-cert and --tls-key must be given together",
         "topic list --tls-root-ca-file=/does/not/exist|/does/not/exist"
       })

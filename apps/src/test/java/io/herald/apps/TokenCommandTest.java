@@ -10,6 +10,7 @@ import io.herald.broker.auth.Role;
 import io.herald.config.AuthSettings;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -40,6 +41,32 @@ class TokenCommandTest {
     assertThat(caller.may(Role.ADMIN)).isFalse();
     assertThat(caller.mayUse("o.eu")).isTrue();
     assertThat(caller.mayUse("other")).isFalse();
+  }
+
+  @Test
+  void filesFromWindowsAreReadAndEdited() throws Exception {
+    Path file = directory.resolve("auth");
+    assertThat(herald("token", "a", "--roles=admin", "--file=" + file)).isZero();
+    assertThat(herald("token", "b", "--roles=read", "--file=" + file)).isZero();
+    List<String> tokens = out.toString(UTF_8).lines().toList();
+    String saved = "\uFEFF# Büro\r\n" + Files.readString(file).replace("\n", "\r\n");
+    Files.writeString(file, saved, StandardCharsets.UTF_16LE);
+    Path leaked = Files.writeString(directory.resolve("a"), "\uFEFF" + tokens.get(0) + "\r\n");
+
+    assertThat(callerOf(file, tokens.get(0)).name()).isEqualTo("a");
+    assertThat(herald("token", "revoke", "--token-file=" + leaked, "--file=" + file)).isZero();
+
+    assertThat(Files.readAllLines(file)).hasSize(2).first().isEqualTo("# Büro");
+    assertThat(callerOf(file, tokens.get(1)).name()).isEqualTo("b");
+  }
+
+  @Test
+  void aPatternThatCanMatchNoTopicIsRejected() {
+    for (String pattern : List.of("'orders.*'", "“orders”", "a\u00a0b", "a;b")) {
+      err.reset();
+      assertThat(herald("token", "a", "--roles=read", "--topics=" + pattern)).isNotZero();
+      assertThat(err.toString(UTF_8)).contains("no topic name has");
+    }
   }
 
   @Test

@@ -1,10 +1,7 @@
 package io.herald.client;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import io.herald.common.text.TextFile;
 import java.io.IOException;
-import java.io.InputStream;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Predicate;
@@ -46,7 +43,7 @@ public final class Secret {
   /**
    * The contents of a file, without surrounding white space.
    *
-   * @throws IllegalArgumentException if the file is unreadable, empty or larger than 1 MiB
+   * @throws IllegalArgumentException if the file is unreadable, empty, not text or larger than 1 MiB
    */
   public static Secret inFile(Path file) {
     return new Secret(file, read(file), any -> true);
@@ -98,16 +95,14 @@ public final class Secret {
   }
 
   private static String read(Path file) {
-    byte[] bytes;
-    try (InputStream in = Files.newInputStream(file)) {
-      bytes = in.readNBytes(Reloaded.FILE_BYTES_MAX + 1);
+    String text;
+    try {
+      text = TextFile.read(file, Reloaded.FILE_BYTES_MAX).strip();
     } catch (IOException unreadable) {
-      throw new FileException(
-          "cannot read %s (%s)".formatted(file, unreadable.getClass().getSimpleName()), unreadable);
+      throw new FileException(unreadable.getMessage(), unreadable);
     }
-    String text = new String(bytes, UTF_8).strip();
-    if (text.isEmpty() || bytes.length > Reloaded.FILE_BYTES_MAX) {
-      throw new FileException(file + (text.isEmpty() ? " is empty" : " is too large"), null);
+    if (text.isEmpty()) {
+      throw new FileException(file + " is empty", null);
     }
     return text;
   }

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.testkit.Await;
 import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -23,9 +25,17 @@ class SecretTest {
   @Test
   void aFileMustBeUsableAtFirst() throws IOException {
     Path file = directory.resolve("secret");
-    assertThatThrownBy(() -> setting("@" + file)).hasMessageContaining("cannot read " + file);
+    assertThatThrownBy(() -> setting("@" + file)).hasMessageContaining(file + " does not exist");
     Files.writeString(file, "\n");
     assertThatThrownBy(() -> setting("@" + file)).hasMessageContaining(file + " is empty");
+  }
+
+  @Test
+  void aFileFromWindowsHasTheSameSecret() throws IOException {
+    for (Charset charset : List.of(StandardCharsets.UTF_8, StandardCharsets.UTF_16LE)) {
+      Path file = Files.writeString(directory.resolve("secret"), "\uFEFFpäss\r\n", charset);
+      assertThat(setting("@" + file).value()).isEqualTo("päss");
+    }
   }
 
   @Test

@@ -10,12 +10,14 @@ import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.CallerFileException;
 import io.herald.broker.auth.CallerLine;
 import io.herald.broker.auth.CallerList;
+import io.herald.common.text.TextFile;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
+import java.nio.file.FileSystemException;
 import java.nio.file.OpenOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -134,7 +136,7 @@ public final class TokenCommand implements Callable<Integer> {
         callers,
         "read",
         () -> {
-          List<Row> rows = parse(Files.readString(callers)).stream().map(Row::of).toList();
+          List<Row> rows = parse(TextFile.read(callers)).stream().map(Row::of).toList();
           (rows.isEmpty() ? List.of("no callers") : TextTable.of(rows).lines())
               .forEach(out::println);
         });
@@ -161,7 +163,7 @@ public final class TokenCommand implements Callable<Integer> {
     }
     String wanted;
     try {
-      wanted = leaked == null ? caller : Files.readString(leaked).strip();
+      wanted = leaked == null ? caller : TextFile.read(leaked).strip();
     } catch (IOException failure) {
       return failed("read", leaked, failure);
     }
@@ -219,8 +221,9 @@ public final class TokenCommand implements Callable<Integer> {
       throws IOException {
     try (FileChannel channel = FileChannel.open(file, options)) {
       var unused = channel.lock(); // released when the channel closes
-      byte[] before = Channels.newInputStream(channel).readAllBytes();
-      String text = new String(before, UTF_8);
+      InputStream in = Channels.newInputStream(channel);
+      byte[] before = TextFile.bytes(file.toString(), in, TextFile.BYTES_MAX);
+      String text = TextFile.decode(file.toString(), before);
       parse(text); // Writing would add the newline whose absence marks a truncated line.
       List<String> lines = new ArrayList<>(text.lines().toList());
       change.accept(lines);
@@ -265,7 +268,11 @@ public final class TokenCommand implements Callable<Integer> {
   }
 
   private int failed(String verb, Path path, IOException failure) {
-    err.printf("herald: cannot %s %s (%s)%n", verb, path, failure.getClass().getSimpleName());
+    String cause =
+        failure instanceof FileSystemException
+            ? failure.getClass().getSimpleName() // its message may be only the path
+            : failure.getMessage();
+    err.printf("herald: cannot %s %s (%s)%n", verb, path, cause);
     return FAILED;
   }
 }

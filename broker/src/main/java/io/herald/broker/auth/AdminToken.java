@@ -5,10 +5,11 @@ import static java.nio.file.StandardOpenOption.CREATE_NEW;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import io.herald.common.file.FileStatus;
+import io.herald.common.text.TextFile;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -78,13 +79,14 @@ final class AdminToken {
     if (!FileStatus.exists(file)) {
       create();
     }
-    try (InputStream in = Files.newInputStream(file)) {
-      String text = new String(in.readNBytes(2 * LENGTH_MAX), US_ASCII).strip();
-      if (text.length() < LENGTH_MIN || text.length() > LENGTH_MAX || !text.matches("[!-~]+")) {
-        throw new InvalidContent();
-      }
-      value = text;
+    String text = TextFile.read(file).strip();
+    if (text.length() < LENGTH_MIN || text.length() > LENGTH_MAX || !text.matches("[!-~]+")) {
+      throw new IOException(
+          ("%s must contain %d to %d printable ASCII characters without spaces; generate them with"
+                  + " openssl rand -hex 16")
+              .formatted(file, LENGTH_MIN, LENGTH_MAX));
     }
+    value = text;
   }
 
   private void create() throws IOException {
@@ -105,14 +107,9 @@ final class AdminToken {
   }
 
   private String problem(IOException failure) {
-    return failure instanceof InvalidContent
-        ? ("%s must contain %d to %d printable ASCII characters without spaces; generate them with"
-                + " openssl rand -hex 16")
-            .formatted(file, LENGTH_MIN, LENGTH_MAX)
-        : "%s cannot be read or created (%s)".formatted(file, failure.getClass().getSimpleName());
-  }
-
-  private static final class InvalidContent extends IOException {
-    private static final long serialVersionUID = 1L;
+    String message = String.valueOf(failure.getMessage());
+    return failure instanceof FileSystemException || !message.startsWith(file.toString())
+        ? "%s cannot be read or created (%s)".formatted(file, failure.getClass().getSimpleName())
+        : message;
   }
 }

@@ -1,9 +1,8 @@
 package io.herald.broker.auth;
 
+import io.herald.common.text.TextFile;
 import io.herald.config.AuthSettings;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import org.slf4j.Logger;
@@ -17,7 +16,6 @@ import org.slf4j.LoggerFactory;
  */
 public final class CallerFile {
   private static final Logger LOG = LoggerFactory.getLogger(CallerFile.class);
-  private static final long BYTES_MAX = 4L << 20;
 
   private final Path path;
   private final AuthSettings.Auth auth;
@@ -92,21 +90,20 @@ public final class CallerFile {
 
   private byte[] content() throws CallerFileException {
     try {
-      if (Files.size(path) > BYTES_MAX) {
-        throw unusable("is larger than " + BYTES_MAX + " bytes");
-      }
-      return Files.readAllBytes(path);
+      return TextFile.bytes(path, TextFile.BYTES_MAX);
     } catch (IOException unreadable) {
-      throw unusable("cannot be read (" + unreadable.getClass().getSimpleName() + ")");
+      throw unusable(unreadable.getMessage());
     }
   }
 
   private CallerList parse(byte[] content) throws CallerFileException {
     CallerList list;
     try {
-      list = CallerList.parse(new String(content, StandardCharsets.UTF_8));
+      list = CallerList.parse(TextFile.decode(path.toString(), content));
+    } catch (IOException notText) {
+      throw unusable(notText.getMessage());
     } catch (CallerFileException wrong) {
-      throw unusable(wrong.getMessage());
+      throw unusable(path + " " + wrong.getMessage());
     }
     boolean wantsTokens = auth == AuthSettings.Auth.TOKEN;
     if (!(wantsTokens ? list.hasTokens() : list.hasSubjects())) {
@@ -119,6 +116,6 @@ public final class CallerFile {
   }
 
   private CallerFileException unusable(String why) {
-    return new CallerFileException("--auth-file " + path + " " + why);
+    return new CallerFileException("--auth-file " + why);
   }
 }

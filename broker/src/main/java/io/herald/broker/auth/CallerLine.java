@@ -132,6 +132,11 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
       throw new IllegalArgumentException(
           "a topic pattern cannot be empty, or contain spaces or double quotes: '" + regex + "'");
     }
+    if (regex.chars().anyMatch(c -> c == '\'' || c == ';' || c > '~')) {
+      throw new IllegalArgumentException(
+          "no topic name has single quotes, semicolons or characters outside ASCII, such as"
+              + " typographic quotes or no-break spaces: " + regex);
+    }
     try {
       return new RegexSet(RegexSet.FROM_OPERATOR).compile(regex);
     } catch (PatternSyntaxException wrong) {

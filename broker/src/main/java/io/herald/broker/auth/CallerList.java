@@ -47,6 +47,7 @@ public final class CallerList {
     }
     if (!text.isEmpty()
         && !text.endsWith("\n")
+        && !text.endsWith("\r")
         && !CallerLine.isBlank(lines.get(lines.size() - 1))) {
       throw new CallerFileException(
           "line %d: does not end with a newline, so the file may be truncated. If the line is complete, add one"

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.herald.broker.auth.Authenticator.Credentials;
 import io.herald.config.SettingsLoader;
 import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -31,6 +32,15 @@ class AdminTokenTest {
     Files.delete(file);
     token.reload();
     assertThat(token.value()).isNotEqualTo(before).isEqualTo(Files.readString(file).strip());
+  }
+
+  @Test
+  void aFileFromPowerShellHasTheSameToken() throws Exception {
+    String token = "0123456789abcdef".repeat(2);
+    Path file = directory.resolve("token");
+    Files.writeString(file, "\uFEFF" + token + "\r\n", StandardCharsets.UTF_16LE);
+
+    assertThat(AdminToken.read(file).value()).isEqualTo(token);
   }
 
   @Test

@@ -76,7 +76,7 @@ class CallerFileTest {
     assertThat(file.callers().ofToken("first")).isPresent();
     assertThat(log.lines())
         .singleElement()
-        .satisfies(line -> assertThat(line).endsWith("cannot be read (NoSuchFileException)"));
+        .satisfies(line -> assertThat(line).endsWith("does not exist"));
   }
 
   /** Removing the last line revokes the last token. */
@@ -109,7 +109,7 @@ class CallerFileTest {
   void anInvalidFileAtStartupIsAnError() throws Exception {
     assertThatThrownBy(() -> CallerFile.read(path, AuthSettings.Auth.TOKEN))
         .isInstanceOf(CallerFileException.class)
-        .hasMessage("--auth-file " + path + " cannot be read (NoSuchFileException)");
+        .hasMessage("--auth-file " + path + " does not exist");
   }
 
   @Test

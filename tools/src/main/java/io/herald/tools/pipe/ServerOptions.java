@@ -4,6 +4,7 @@ import static io.herald.tools.pipe.PartOptions.require;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.Secret;
+import io.herald.common.text.TextFile;
 import io.herald.protocol.name.ServerAddress;
 import java.nio.file.Path;
 import java.util.List;
@@ -135,7 +136,9 @@ public final class ServerOptions {
   }
 
   private Optional<String> variable(String name) {
-    return Optional.ofNullable(environment.get(name)).filter(value -> !value.isEmpty());
+    return Optional.ofNullable(environment.get(name))
+        .map(TextFile::line)
+        .filter(value -> !value.isEmpty());
   }
 
   /** Whether a server is named among the command's own flags. */
@@ -237,7 +240,7 @@ public final class ServerOptions {
   private static Optional<Secret> token(String text, String file) {
     require(text == null || file == null, "--token and --token-file are mutually exclusive");
     return file == null
-        ? Optional.ofNullable(text).map(Secret::of)
+        ? Optional.ofNullable(text).map(TextFile::line).map(Secret::of)
         : Optional.of(read("--token-file", file));
   }
 
