@@ -28,6 +28,12 @@
       <groupId>commons-io</groupId>
       <artifactId>commons-io</artifactId>
     </dependency>
+    <!-- Only for PKCS#1 and SEC1 keys in PemFile. -->
+    <dependency>
+      <groupId>org.bouncycastle</groupId>
+      <artifactId>bcpkix-jdk18on</artifactId>
+      <optional>true</optional>
+    </dependency>
     <!-- Only for WebClient, which the Java client does not use. -->
     <dependency>
       <groupId>org.apache.httpcomponents.client5</groupId>

@@ -40,11 +40,11 @@ class ClusterTlsStartTest {
     ca.issue("another", KeyKind.EC_P256).writeKey(tls.resolve("key.pem"), KeyFormat.SEC1);
     expectRejection("key.pem: does not match the certificate in " + tls.resolve("cert.pem"));
     Files.delete(tls.resolve("key.pem"));
-    expectRejection("key.pem: cannot be read");
+    expectRejection("key.pem does not exist");
     Files.writeString(tls.resolve("cert.pem"), "no certificate");
     expectRejection("cert.pem: has no certificate");
     Files.delete(tls.resolve("ca.pem"));
-    expectRejection("ca.pem: cannot be read");
+    expectRejection("ca.pem does not exist");
   }
 
   @Test
@@ -95,7 +95,7 @@ class ClusterTlsStartTest {
     Files.delete(tls.resolve("ca.pem"));
     assertThatThrownBy(
             () -> new NodeUnderTest(directory.resolve("data"), "--cluster-tls-path=" + tls))
-        .hasMessage("--cluster-tls-path: " + tls.resolve("ca.pem") + ": cannot be read");
+        .hasMessage("--cluster-tls-path: " + tls.resolve("ca.pem") + " does not exist");
     assertThat(directory.resolve("data")).doesNotExist();
   }
 

@@ -146,7 +146,7 @@ public final class ClientSettings {
   /** PEM file with this client's certificate. */
   public static final Setting<Optional<Path>> TLS_CERT = file("tls_cert");
 
-  /** PEM file with this client's private key (unencrypted PKCS#8). */
+  /** PEM file with this client's unencrypted private key; PKCS#1 and SEC1 need Bouncy Castle. */
   public static final Setting<Optional<Path>> TLS_KEY = file("tls_key");
 
   /** Whether to skip certificate verification. For testing only. */

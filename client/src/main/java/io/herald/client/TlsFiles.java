@@ -5,41 +5,27 @@ import static io.herald.client.ClientSettings.*;
 import io.herald.common.http.ForwardingSocketFactory;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.common.tls.KeyPairs;
-import java.io.ByteArrayInputStream;
+import io.herald.common.tls.KeyStores;
+import io.herald.common.tls.PemFile;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
-import java.security.KeyStore;
 import java.security.PrivateKey;
-import java.security.PublicKey;
 import java.security.cert.CertPathBuilderException;
 import java.security.cert.CertPathValidatorException;
 import java.security.cert.CertPathValidatorException.BasicReason;
-import java.security.cert.Certificate;
-import java.security.cert.CertificateException;
 import java.security.cert.CertificateExpiredException;
-import java.security.cert.CertificateFactory;
 import java.security.cert.PKIXReason;
 import java.security.cert.X509Certificate;
-import java.security.spec.InvalidKeySpecException;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.net.ssl.KeyManager;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
@@ -47,17 +33,13 @@ import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509ExtendedTrustManager;
 
 /** Sets up TLS from the settings, with certificates from PEM files. */
 public final class TlsFiles {
-  private static final char[] NO_PASSWORD = {};
   private static final String NO_TLS = "it does not speak TLS";
   private static final Pattern REJECTED =
       Pattern.compile("Received fatal alert: (.*certificate.*|unknown_ca|access_denied)");
-  private static final Pattern KEY =
-      Pattern.compile("-----BEGIN PRIVATE KEY-----([^-]+)-----END PRIVATE KEY-----");
 
   /** The prefix that Java 25 adds to TLS error messages, such as "(certificate_unknown) ". */
   private static final Pattern ALERT = Pattern.compile("^\\([a-z_]+\\) ");
@@ -195,7 +177,7 @@ public final class TlsFiles {
     for (Path file :
         Stream.concat(settings.value(TLS_CERT).stream(), settings.value(TLS_ROOT_CA_FILE).stream())
             .toList()) {
-      found.add(CertificateExpiry.of(file, List.of(certificates(file))));
+      found.add(CertificateExpiry.of(file, PemFile.read(file).certificates()));
     }
     return found;
   }
@@ -206,14 +188,13 @@ public final class TlsFiles {
     if (settings.value(TLS_CERT).isEmpty()) {
       return null;
     }
-    Certificate[] chain = certificates(settings.value(TLS_CERT).get());
-    PrivateKey key = key(settings.value(TLS_KEY).orElseThrow(), chain[0]);
-    KeyStore store = emptyStore();
-    store.setKeyEntry("client", key, NO_PASSWORD, chain);
-    KeyManagerFactory factory =
-        KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-    factory.init(store, NO_PASSWORD);
-    return factory.getKeyManagers();
+    List<X509Certificate> chain = PemFile.read(settings.value(TLS_CERT).get()).certificates();
+    Path keyFile = settings.value(TLS_KEY).orElseThrow();
+    PrivateKey key = PemFile.read(keyFile).privateKey();
+    if (!KeyPairs.keysMatch(chain.get(0).getPublicKey(), key)) {
+      throw new IOException(keyFile + " does not match the certificate");
+    }
+    return KeyStores.presenting(chain, key);
   }
 
   private static TrustManager[] trust(ClientSettings settings)
@@ -221,74 +202,8 @@ public final class TlsFiles {
     if (settings.value(TLS_INSECURE_SKIP_VERIFY)) {
       return new TrustManager[] {new TrustAll()};
     }
-    if (settings.value(TLS_ROOT_CA_FILE).isEmpty()) {
-      return null;
-    }
-    KeyStore store = emptyStore();
-    for (Certificate authority : certificates(settings.value(TLS_ROOT_CA_FILE).get())) {
-      store.setCertificateEntry("authority-" + store.size(), authority);
-    }
-    TrustManagerFactory factory =
-        TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-    factory.init(store);
-    return factory.getTrustManagers();
-  }
-
-  private static X509Certificate[] certificates(Path file) throws IOException {
-    byte[] bytes = content(file);
-    try {
-      X509Certificate[] found =
-          CertificateFactory.getInstance("X.509")
-              .generateCertificates(new ByteArrayInputStream(bytes))
-              .toArray(X509Certificate[]::new);
-      if (found.length == 0) {
-        throw new CertificateException("no certificate found");
-      }
-      return found;
-    } catch (CertificateException e) {
-      throw new IOException(file + " has no certificate", e);
-    }
-  }
-
-  private static byte[] content(Path file) throws IOException {
-    try {
-      return Files.readAllBytes(file);
-    } catch (NoSuchFileException e) {
-      throw new IOException(file + " does not exist", e);
-    } catch (AccessDeniedException e) {
-      throw new IOException(file + ": permission denied", e);
-    }
-  }
-
-  private static PrivateKey key(Path file, Certificate certificate)
-      throws IOException, GeneralSecurityException {
-    Matcher pem = KEY.matcher(new String(content(file), StandardCharsets.ISO_8859_1));
-    if (!pem.find()) {
-      throw new IOException(
-          file
-              + " contains no PKCS#8 key; convert it with 'openssl pkcs8 -topk8 -nocrypt -in "
-              + file
-              + "'");
-    }
-    byte[] bytes = Base64.getMimeDecoder().decode(pem.group(1));
-    PublicKey other = certificate.getPublicKey();
-    try {
-      PrivateKey key =
-          KeyFactory.getInstance(other.getAlgorithm())
-              .generatePrivate(new PKCS8EncodedKeySpec(bytes));
-      if (!KeyPairs.keysMatch(other, key)) {
-        throw new InvalidKeySpecException("it belongs to another certificate");
-      }
-      return key;
-    } catch (InvalidKeySpecException e) {
-      throw new IOException(file + " does not match the certificate", e);
-    }
-  }
-
-  private static KeyStore emptyStore() throws IOException, GeneralSecurityException {
-    KeyStore store = KeyStore.getInstance("PKCS12");
-    store.load(null, null);
-    return store;
+    Optional<Path> file = settings.value(TLS_ROOT_CA_FILE);
+    return file.isEmpty() ? null : KeyStores.trusting(PemFile.read(file.get()).certificates());
   }
 
   /** Trusts every certificate; used for {@code tls_insecure_skip_verify}. */

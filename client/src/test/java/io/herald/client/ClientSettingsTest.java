@@ -80,7 +80,8 @@ class ClientSettingsTest {
   @Test
   void unusableFilesAreRejected(@TempDir Path directory) {
     TestCertificates authority = TestCertificates.create("ours");
-    authority.issue("client", KeyKind.EC_P256).writeTo(directory);
+    var identity = authority.issue("client", KeyKind.EC_P256);
+    identity.writeTo(directory);
     Path certificate = directory.resolve("cert.pem");
     Path key = directory.resolve("key.pem");
     Path other = directory.resolve("other.pem");
@@ -88,8 +89,10 @@ class ClientSettingsTest {
     Path missing = directory.resolve("missing.pem");
 
     assertThat(withFiles(certificate, key).checked()).isNotNull();
+    identity.writeKey(key, KeyFormat.SEC1);
+    assertThat(withFiles(certificate, key).checked()).isNotNull();
     rejects(withFiles(certificate, other), other + " does not match the certificate");
-    rejects(withFiles(key, certificate), key + " has no certificate");
+    rejects(withFiles(key, certificate), key + ": has no certificate");
     rejects(withFiles(missing, key), missing + " does not exist");
   }
 

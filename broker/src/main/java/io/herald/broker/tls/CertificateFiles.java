@@ -1,9 +1,9 @@
 package io.herald.broker.tls;
 
+import io.herald.common.text.TextFile;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.config.TlsSettings;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -105,7 +105,7 @@ public final class CertificateFiles<T> {
     T loaded = loader.load();
     List<CertificateExpiry> found = new ArrayList<>();
     for (Path file : certificates) {
-      found.add(CertificateExpiry.of(file, PemFile.read(file).someCertificates()));
+      found.add(CertificateExpiry.of(file, KeyMaterial.certificates(file)));
     }
     newest = loaded;
     expiries = List.copyOf(found);
@@ -118,7 +118,7 @@ public final class CertificateFiles<T> {
 
   private static byte[] content(Path file) {
     try {
-      return Files.readAllBytes(file);
+      return TextFile.bytes(file, TextFile.BYTES_MAX);
     } catch (IOException unreadable) {
       return new byte[0]; // the loader reports the unreadable file
     }

@@ -1,27 +1,24 @@
 package io.herald.broker.tls;
 
 import io.herald.common.tls.KeyPairs;
+import io.herald.common.tls.KeyStores;
+import io.herald.common.tls.PemFile;
 import io.herald.config.TlsSettings;
 import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyStore;
 import java.security.PrivateKey;
 import java.security.Security;
 import java.security.cert.X509Certificate;
 import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Collectors;
-import javax.net.ssl.KeyManager;
-import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.TrustManager;
-import javax.net.ssl.TrustManagerFactory;
 
 /** Loads a certificate, its key and trusted CAs from PEM files. */
 public final class KeyMaterial {
-  private static final char[] NO_PASSWORD = {};
   private static final String DISABLED = "jdk.tls.disabledAlgorithms";
 
   private KeyMaterial() {}
@@ -52,13 +49,15 @@ public final class KeyMaterial {
 
   /** Reads a certificate chain and its private key, and checks that they match. */
   public static Identity identity(Path certificate, Path key) throws TlsFileException {
-    List<X509Certificate> chain = PemFile.read(certificate).someCertificates();
-    PrivateKey privateKey = PemFile.read(key).firstKey();
+    List<X509Certificate> chain = certificates(certificate);
     try {
+      PrivateKey privateKey = PemFile.read(key).privateKey();
       if (!KeyPairs.keysMatch(chain.get(0).getPublicKey(), privateKey)) {
         throw new TlsFileException(key, "does not match the certificate in " + certificate);
       }
       return new Identity(chain, privateKey);
+    } catch (IOException unusable) {
+      throw new TlsFileException(unusable);
     } catch (GeneralSecurityException unusable) {
       throw new TlsFileException(certificate, "cannot be used: " + unusable, unusable);
     }
@@ -70,7 +69,7 @@ public final class KeyMaterial {
     Identity identity = identity(certificate, key);
     try {
       SSLContext context = SSLContext.getInstance("TLS");
-      context.init(keyManagers(identity), trust, null);
+      context.init(KeyStores.presenting(identity.chain(), identity.key()), trust, null);
       return context;
     } catch (GeneralSecurityException unusable) {
       throw new TlsFileException(certificate, "cannot be used: " + unusable, unusable);
@@ -99,39 +98,18 @@ public final class KeyMaterial {
 
   /** Trusts the CAs in this file, which must contain at least one certificate. */
   public static TrustManager[] trustedCas(Path file) throws TlsFileException {
-    List<X509Certificate> trustedCas = PemFile.read(file).someCertificates();
     try {
-      KeyStore store = emptyStore();
-      for (X509Certificate authority : trustedCas) {
-        store.setCertificateEntry("ca-" + store.size(), authority);
-      }
-      TrustManagerFactory factory =
-          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
-      factory.init(store);
-      return factory.getTrustManagers();
+      return KeyStores.trusting(certificates(file));
     } catch (GeneralSecurityException unusable) {
       throw new TlsFileException(file, "cannot be used: " + unusable, unusable);
     }
   }
 
-  private static KeyManager[] keyManagers(Identity identity) throws GeneralSecurityException {
-    KeyStore store = emptyStore();
-    store.setKeyEntry(
-        "node", identity.key(), NO_PASSWORD, identity.chain().toArray(X509Certificate[]::new));
-    KeyManagerFactory factory =
-        KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
-    factory.init(store, NO_PASSWORD);
-    return factory.getKeyManagers();
-  }
-
-  private static KeyStore emptyStore() throws GeneralSecurityException {
+  static List<X509Certificate> certificates(Path file) throws TlsFileException {
     try {
-      // The store never leaves memory, so the slow key derivation of PKCS12 would protect nothing.
-      KeyStore store = KeyStore.getInstance("JKS");
-      store.load(null, null);
-      return store;
-    } catch (IOException impossible) {
-      throw new IllegalStateException(impossible); // no I/O is involved
+      return PemFile.read(file).certificates();
+    } catch (IOException unusable) {
+      throw new TlsFileException(unusable);
     }
   }
 }

@@ -226,7 +226,7 @@ class ServerTlsTest {
   void invalidFilesFailStartup() {
     assertThatThrownBy(() -> start("--tls-cert=/nowhere/cert.pem"))
         .isInstanceOf(TlsFileException.class)
-        .hasMessage("/nowhere/cert.pem: cannot be read");
+        .hasMessage("/nowhere/cert.pem does not exist");
   }
 
   private static X509Certificate shown(ServerTls tls) throws SSLException {

@@ -1,7 +1,6 @@
 package io.herald.tools.step;
 
 import static java.nio.charset.StandardCharsets.US_ASCII;
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.github.luben.zstd.Zstd;
 import com.github.luben.zstd.ZstdInputStreamNoFinalizer;
@@ -21,6 +20,8 @@ import com.nimbusds.jose.jwk.JWK;
 import com.nimbusds.jose.jwk.JWKSet;
 import com.nimbusds.jose.jwk.OctetKeyPair;
 import com.nimbusds.jose.jwk.OctetSequenceKey;
+import io.herald.common.text.TextFile;
+import io.herald.common.tls.PemFile;
 import io.herald.tools.pipe.Step.RejectedException;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -33,21 +34,14 @@ import java.security.GeneralSecurityException;
 import java.security.Key;
 import java.security.KeyFactory;
 import java.security.PrivateKey;
-import java.security.cert.CertificateFactory;
 import java.security.interfaces.ECPublicKey;
 import java.security.interfaces.RSAPrivateCrtKey;
 import java.security.interfaces.RSAPublicKey;
-import java.security.spec.InvalidKeySpecException;
-import java.security.spec.KeySpec;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.security.spec.RSAPublicKeySpec;
-import java.security.spec.X509EncodedKeySpec;
 import java.text.ParseException;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.zip.GZIPInputStream;
 import java.util.zip.GZIPOutputStream;
 import javax.crypto.SecretKey;
@@ -286,12 +280,10 @@ interface BodyCodec {
      * the key cannot be used for that purpose.
      */
     private record JweKey(String kid, Key toEncrypt, Key toDecrypt) {
-      private static final Pattern PEM =
-          Pattern.compile("-----BEGIN ([A-Z0-9 ]+)-----([^-]+)-----END [A-Z0-9 ]+-----");
-
       /** Reads all keys of a file: a JWK, a JWK set, or PEM. */
       static List<JweKey> read(Path file) throws IOException {
-        String text = Files.readString(file, UTF_8).trim();
+        byte[] bytes = TextFile.bytes(file, TextFile.BYTES_MAX);
+        String text = TextFile.decode(file.toString(), bytes).strip();
         List<JweKey> keys = new ArrayList<>();
         try {
           if (text.startsWith("{")) {
@@ -301,9 +293,11 @@ interface BodyCodec {
               keys.add(of(each));
             }
           } else {
-            Matcher block = PEM.matcher(text);
-            while (block.find()) {
-              keys.add(of(block.group(1), Base64.getMimeDecoder().decode(block.group(2))));
+            for (Key key : PemFile.parse(file.toString(), bytes).keys()) {
+              keys.add(
+                  key instanceof PrivateKey secret
+                      ? new JweKey(null, publicKey(secret), secret)
+                      : new JweKey(null, key, null));
             }
           }
         } catch (ParseException | JOSEException | GeneralSecurityException e) {
@@ -324,40 +318,6 @@ interface BodyCodec {
           return new JweKey(key.getKeyID(), aes, aes);
         }
         throw new JOSEException("keys of type " + key.getKeyType() + " are not supported");
-      }
-
-      private static JweKey of(String type, byte[] bytes) throws GeneralSecurityException {
-        return switch (type) {
-          case "PRIVATE KEY" -> {
-            PrivateKey key = (PrivateKey) key(new PKCS8EncodedKeySpec(bytes));
-            yield new JweKey(null, publicKey(key), key);
-          }
-          case "PUBLIC KEY" -> new JweKey(null, key(new X509EncodedKeySpec(bytes)), null);
-          case "CERTIFICATE" ->
-              new JweKey(
-                  null,
-                  CertificateFactory.getInstance("X.509")
-                      .generateCertificate(new ByteArrayInputStream(bytes))
-                      .getPublicKey(),
-                  null);
-          default ->
-              throw new InvalidKeySpecException(
-                  type + "; convert it with 'openssl pkcs8 -topk8 -nocrypt'");
-        };
-      }
-
-      private static Key key(KeySpec spec) throws GeneralSecurityException {
-        for (String algorithm : List.of("RSA", "EC")) {
-          try {
-            KeyFactory factory = KeyFactory.getInstance(algorithm);
-            return spec instanceof PKCS8EncodedKeySpec
-                ? factory.generatePrivate(spec)
-                : factory.generatePublic(spec);
-          } catch (InvalidKeySpecException e) {
-            continue; // try the other key type
-          }
-        }
-        throw new InvalidKeySpecException("neither RSA nor EC");
       }
 
       /**
