@@ -43,7 +43,8 @@ public final class Secret {
   /**
    * The contents of a file, without surrounding white space.
    *
-   * @throws IllegalArgumentException if the file is unreadable, empty, not text or larger than 1 MiB
+   * @throws IllegalArgumentException if the file is unreadable, empty, not text or larger than 1
+   *     MiB
    */
   public static Secret inFile(Path file) {
     return new Secret(file, read(file), any -> true);

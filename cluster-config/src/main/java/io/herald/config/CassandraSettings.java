@@ -22,7 +22,10 @@ public record CassandraSettings(
   private static final Pattern KEYSPACE = Pattern.compile("[a-z][a-z0-9_]{0,47}");
 
   static final Setting<List<Endpoint>> CASSANDRA =
-      Setting.of("cassandra", ValueType.listOf(ENDPOINT).separatedByCommas(), List.of(new Endpoint("127.0.0.1", 9042)))
+      Setting.of(
+              "cassandra",
+              ValueType.listOf(ENDPOINT).separatedByCommas(),
+              List.of(new Endpoint("127.0.0.1", 9042)))
           .describedAs(
               "Cassandra contact point; the other Cassandra nodes are discovered"
                   + " automatically. May be repeated.");

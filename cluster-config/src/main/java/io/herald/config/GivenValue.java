@@ -34,10 +34,11 @@ record GivenValue(String name, String written, List<String> texts, SettingOrigin
   /** Rejects quotes that the source did not remove, as in Docker's environment files. */
   void requireNoQuotes(ValueType<?> type) {
     if (QUOTED.matcher(text()).matches() || texts.stream().anyMatch(QUOTED.asMatchPredicate())) {
-      throw masked(type).reject(
-          origin.kind() == SettingOrigin.Kind.CONFIG_FILE
-              ? "the quotes would be part of the value; HOCON has only straight double quotes"
-              : "the quotes would be part of the value; remove them");
+      throw masked(type)
+          .reject(
+              origin.kind() == SettingOrigin.Kind.CONFIG_FILE
+                  ? "the quotes would be part of the value; HOCON has only straight double quotes"
+                  : "the quotes would be part of the value; remove them");
     }
   }
 

@@ -20,6 +20,7 @@ import java.net.URL;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
@@ -81,8 +82,8 @@ final class HoconSource {
   }
 
   /** The values by key; rejects every key that is not a setting. */
-  private TreeMap<String, ConfigValue> settings(Config config) {
-    TreeMap<String, ConfigValue> settings = new TreeMap<>();
+  private Map<String, ConfigValue> settings(Config config) {
+    Map<String, ConfigValue> settings = new TreeMap<>();
     new TreeMap<>(config.root())
         .forEach(
             (key, value) -> {
@@ -115,7 +116,9 @@ final class HoconSource {
         .or(() -> UnusedFlag.byName(key));
   }
 
-  /** Takes the value as it is written, because the number in {@code 007} or {@code 1.10} differs. */
+  /**
+   * Takes the value as it is written, because the number in {@code 007} or {@code 1.10} differs.
+   */
   private GivenValue given(String key, ConfigValue value) {
     ValueType<?> type = setting(key).orElseThrow().type();
     Config alone = value.atKey(key);
@@ -177,7 +180,8 @@ final class HoconSource {
     public ConfigObject include(ConfigIncludeContext context, String name) {
       File named = new File(name);
       return includeFile(
-          context, named.isAbsolute() ? named : new File(including.path().toFile().getParent(), name));
+          context,
+          named.isAbsolute() ? named : new File(including.path().toFile().getParent(), name));
     }
 
     /** As HOCON specifies, the extension is optional, and so is the file unless it is required. */

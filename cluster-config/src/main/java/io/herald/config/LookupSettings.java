@@ -42,7 +42,10 @@ public record LookupSettings(
           .describedAs("How long a tombstoned nsqd is hidden from consumers of the topic.");
 
   static final Setting<List<Endpoint>> LOOKUPD_TCP_ADDRESS =
-      Setting.ofNsqd("lookupd-tcp-address", ValueType.listOf(ENDPOINT).separatedByCommas(), List.<Endpoint>of())
+      Setting.ofNsqd(
+              "lookupd-tcp-address",
+              ValueType.listOf(ENDPOINT).separatedByCommas(),
+              List.<Endpoint>of())
           .matching(
               addresses -> addresses.stream().allMatch(address -> address.port() > 0),
               "host:port with a port from 1 to 65535")

@@ -73,7 +73,10 @@ public final class SettingsLoader {
         .ifPresent(given -> readConfig(given, loader.warnings).forEach(loader::takeNodeSetting));
     named(NSQD_CONFIG, flags, variables)
         .ifPresent(
-            given -> new NsqdTomlSource(program, ConfigText.of(given), loader.warnings).read().forEach(loader::take));
+            given ->
+                new NsqdTomlSource(program, ConfigText.of(given), loader.warnings)
+                    .read()
+                    .forEach(loader::take));
     SettingTable.all().forEach(loader::fallBack);
     UpstreamSettings.ALL.forEach(loader::fallBack);
     if (program.isNode()) {
@@ -397,7 +400,10 @@ public final class SettingsLoader {
           if (SettingTable.byEnvironment(key).isPresent() || UnusedFlag.byName(name).isPresent()) {
             given.add(
                 new GivenValue(
-                    name, key, texts(name, TextFile.line(variable.getValue())), SettingOrigin.ENVIRONMENT));
+                    name,
+                    key,
+                    texts(name, TextFile.line(variable.getValue())),
+                    SettingOrigin.ENVIRONMENT));
           } else if (!SERVICE_LINK.matcher(key).matches()) {
             throw unknown(key, name);
           }
@@ -417,7 +423,8 @@ public final class SettingsLoader {
             if (COMMANDS.matcher(key).matches()
                 && !key.equals("HERALD_SERVER")
                 && !text.isEmpty()) {
-              throw SecuritySettings.unsupported(key, SettingOrigin.ENVIRONMENT, Program.NSQADMIN.word());
+              throw SecuritySettings.unsupported(
+                  key, SettingOrigin.ENVIRONMENT, Program.NSQADMIN.word());
             }
           });
     }

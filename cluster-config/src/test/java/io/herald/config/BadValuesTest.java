@@ -167,7 +167,8 @@ class BadValuesTest {
     assertThat(rejection(List.of("--config=/nowhere/herald.conf")))
         .isEqualTo("--config=/nowhere/herald.conf (flag): /nowhere/herald.conf does not exist");
     assertThat(rejection(Map.of("HERALD_NSQD_CONFIG", "/nowhere/nsqd.cfg")))
-        .isEqualTo("HERALD_NSQD_CONFIG=/nowhere/nsqd.cfg (environment): /nowhere/nsqd.cfg does not exist");
+        .isEqualTo(
+            "HERALD_NSQD_CONFIG=/nowhere/nsqd.cfg (environment): /nowhere/nsqd.cfg does not exist");
   }
 
   @Test

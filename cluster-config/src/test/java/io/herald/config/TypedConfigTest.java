@@ -107,7 +107,8 @@ class TypedConfigTest {
     rejects("herald.node-id = " + "[\"]\",".repeat(20_000), "more than 32 levels");
     rejects("herald" + ".a".repeat(50_000) + " = 1", "nested too deeply");
     rejects(
-        "herald.node-name = a\n" + "herald.node-name = ${herald.node-name}${herald.node-name}\n".repeat(40),
+        "herald.node-name = a\n"
+            + "herald.node-name = ${herald.node-name}${herald.node-name}\n".repeat(40),
         "more than 16 substitutions");
     rejects("herald.node-name = " + "\"\\".repeat(60_000), "must be a HOCON file");
     rejects("id = " + "[".repeat(32) + "]".repeat(32), "in place of a single value");
@@ -119,7 +120,11 @@ class TypedConfigTest {
     Settings settings =
         SettingsLoader.load(
                 List.of("--node-name=007\r", "--allowed-host=a.example, b.example"),
-                Map.of("HERALD_CASSANDRA_PASSWORD", "\uFEFF'pass word'\r\n", "HERALD_CASSANDRA_USERNAME", "u"))
+                Map.of(
+                    "HERALD_CASSANDRA_PASSWORD",
+                    "\uFEFF'pass word'\r\n",
+                    "HERALD_CASSANDRA_USERNAME",
+                    "u"))
             .settings();
 
     assertThat(settings.node().nodeName()).isEqualTo("007");

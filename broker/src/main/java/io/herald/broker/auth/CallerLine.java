@@ -135,7 +135,8 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
     if (regex.chars().anyMatch(c -> c == '\'' || c == ';' || c > '~')) {
       throw new IllegalArgumentException(
           "no topic name has single quotes, semicolons or characters outside ASCII, such as"
-              + " typographic quotes or no-break spaces: " + regex);
+              + " typographic quotes or no-break spaces: "
+              + regex);
     }
     try {
       return new RegexSet(RegexSet.FROM_OPERATOR).compile(regex);

@@ -89,7 +89,10 @@ class PemFileTest {
     expect("cert.pem", "cert.pem", "cert.pem: has no private key");
     expect("nowhere.pem", "key.pem", "nowhere.pem does not exist");
     expect("cut.pem", "key.pem", "cut.pem: the CERTIFICATE on line 1 has no END line");
-    expect("garbled.pem", "key.pem", "garbled.pem: the CERTIFICATE on line 1 is damaged, or in another format such as PKCS#12");
+    expect(
+        "garbled.pem",
+        "key.pem",
+        "garbled.pem: the CERTIFICATE on line 1 is damaged, or in another format such as PKCS#12");
     Files.writeString(file("headless.pem"), "\n" + certificate.substring(10) + certificate);
     assertThatThrownBy(() -> PemFile.read(file("headless.pem")))
         .hasMessageEndingWith("has no BEGIN line");
@@ -122,7 +125,8 @@ class PemFileTest {
 
   private static String pem(X509Certificate certificate) throws Exception {
     return "-----BEGIN CERTIFICATE-----\n%s\n-----END CERTIFICATE-----\n"
-        .formatted(Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(certificate.getEncoded()));
+        .formatted(
+            Base64.getMimeEncoder(64, new byte[] {'\n'}).encodeToString(certificate.getEncoded()));
   }
 
   private void expect(String certificate, String key, String message) {

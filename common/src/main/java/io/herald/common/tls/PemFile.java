@@ -35,11 +35,9 @@ import org.bouncycastle.openssl.PEMParser;
 public final class PemFile {
   /** A comment, which may hide a boundary, or a boundary, even with an editor's dashes. */
   private static final Pattern BOUNDARY =
-      Pattern.compile(
-          "(?m)^\\h*+#.*|\\p{Pd}{1,5}(BEGIN|END)\\h([A-Z0-9 ]{1,40})\\p{Pd}{1,5}|\\R");
+      Pattern.compile("(?m)^\\h*+#.*|\\p{Pd}{1,5}(BEGIN|END)\\h([A-Z0-9 ]{1,40})\\p{Pd}{1,5}|\\R");
 
-  private static final List<String> ALGORITHMS =
-      List.of("RSA", "EC", "EdDSA", "RSASSA-PSS", "DSA");
+  private static final List<String> ALGORITHMS = List.of("RSA", "EC", "EdDSA", "RSASSA-PSS", "DSA");
 
   private record Block(String label, String content, int line) {
     boolean isCertificate() {
@@ -68,7 +66,9 @@ public final class PemFile {
     PemFile file = new PemFile(name);
     // Not strict, because OpenSSL writes names in Latin-1 between the blocks.
     file.split(new String(bytes, TextFile.encoding(bytes).charset()).replace("\uFEFF", ""));
-    if (bytes.length > 1 && bytes[0] == 0x30 && (bytes[1] == (byte) 0x81 || bytes[1] == (byte) 0x82)) { // a DER sequence
+    if (bytes.length > 1
+        && bytes[0] == 0x30
+        && (bytes[1] == (byte) 0x81 || bytes[1] == (byte) 0x82)) { // a DER sequence
       file.blocks.add(new Block("CERTIFICATE", Base64.getEncoder().encodeToString(bytes), 1));
     }
     return file;

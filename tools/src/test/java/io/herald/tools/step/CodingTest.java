@@ -167,7 +167,8 @@ class CodingTest {
         .hasMessageContaining("contains no key");
     String old =
         keys("old", "-----BEGIN RSA PRIVATE KEY-----\nAAAA\n-----END RSA PRIVATE KEY-----");
-    assertThatThrownBy(() -> decode(new byte[1], "jwe", old)).hasMessageContaining("KEY on line 1 is damaged");
+    assertThatThrownBy(() -> decode(new byte[1], "jwe", old))
+        .hasMessageContaining("KEY on line 1 is damaged");
     String curve = "{\"kty\":\"OKP\",\"crv\":\"X25519\",\"x\":\"" + "A".repeat(43) + "\"}";
     String unknown = keys("unknown", curve);
     assertThatThrownBy(() -> decode(new byte[1], "jwe", unknown))
