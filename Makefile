@@ -33,7 +33,7 @@ fuzz:
 	done
 	./mvnw -q -Plaunch -pl $(FUZZ_MODULE) -am test-compile dependency:build-classpath -Dmdep.outputFile=target/fuzz.classpath
 	@mkdir -p target/fuzz/$(TARGET)/corpus
-	@cd target/fuzz/$(TARGET) && java -Xmx512m \
+	@cd target/fuzz/$(TARGET) && java -Xmx512m -XX:-OmitStackTraceInFastThrow \
 	  -cp "../../jazzer/*:$(FUZZ_BUILD)/test-classes:$(FUZZ_BUILD)/classes:$$(cat '$(FUZZ_BUILD)/fuzz.classpath')" \
 	  com.code_intelligence.jazzer.Jazzer --target_class=io.herald.testkit.fuzz.JazzerEntry \
 	  --target_args='$(FUZZ_CLASS) corpus' --instrumentation_includes='io.herald.**' \

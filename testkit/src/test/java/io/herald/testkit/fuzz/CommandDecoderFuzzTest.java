@@ -51,7 +51,8 @@ class CommandDecoderFuzzTest extends FuzzTarget {
     return !whole.isEmpty() && !(whole.get(whole.size() - 1) instanceof Rejection);
   }
 
-  private record Rejection(String message, boolean isSilent) {}
+  /** Omits the error: if an MPUB exceeds two limits, the chunks decide which is noticed first. */
+  private record Rejection(boolean isSilent) {}
 
   private static List<Object> decode(List<byte[]> chunks) {
     CommandDecoder decoder = new CommandDecoder(LIMITS);
@@ -73,7 +74,7 @@ class CommandDecoderFuzzTest extends FuzzTarget {
         Arrays.fill(buffer, (byte) 0xee); // a connection reuses its buffer
       }
     } catch (ProtocolException rejection) {
-      seen.add(new Rejection(rejection.getMessage(), rejection.isSilent()));
+      seen.add(new Rejection(rejection.isSilent()));
     }
     return seen;
   }
