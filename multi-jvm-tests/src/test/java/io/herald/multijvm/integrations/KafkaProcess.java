@@ -1,5 +1,7 @@
 package io.herald.multijvm.integrations;
 
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.Admin;
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
@@ -33,7 +35,8 @@ final class KafkaProcess implements AutoCloseable {
 
   private KafkaProcess() throws IOException {}
 
-  static KafkaProcess start() throws Exception {
+  /** {@code settings} are more lines for {@code server.properties}. */
+  static KafkaProcess start(String... settings) throws Exception {
     KafkaProcess kafka = new KafkaProcess();
     int controller = FreePort.onLoopback().getPort();
     Path data = Files.createDirectory(kafka.home.resolve("data"));
@@ -52,7 +55,8 @@ final class KafkaProcess implements AutoCloseable {
         num.partitions=3
         offsets.topic.replication.factor=1
         """
-            .formatted(controller, kafka.port, data));
+            .formatted(controller, kafka.port, data)
+ + String.join("\n", settings));
     try {
       kafka.restart();
     } catch (AssertionError late) {
@@ -101,6 +105,13 @@ final class KafkaProcess implements AutoCloseable {
   /** SIGCONT. */
   void resume() throws Exception {
     server.resume();
+  }
+
+  /** Creates a topic with one partition. */
+  void create(String topic, Map<String, String> settings) throws Exception {
+    try (Admin admin = Admin.create(Map.of("bootstrap.servers", address()))) {
+      admin.createTopics(List.of(new NewTopic(topic, 1, (short) 1).configs(settings))).all().get();
+    }
   }
 
   /** All records of a topic. */

@@ -1,16 +1,24 @@
 package io.herald.tools.sink;
 
+import org.apache.kafka.common.errors.TopicAuthorizationException;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CompletableFuture;
+import java.util.Set;
+import java.util.HashSet;
+import java.nio.ByteBuffer;
+import io.herald.tools.pipe.Output;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.Secret;
 import io.herald.common.text.JsonPath;
-import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.step.JsonBody;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -41,9 +49,11 @@ import picocli.CommandLine.Option;
  * Publishes to Kafka. A message is finished when all in-sync replicas have its record. Kafka's
  * producer retries without duplicates. Only if it gives up, or if this process is killed, can a
  * record be stored twice; the duplicates then have the same {@code nsq-id} header.
+ *
+ * <p>Each topic of a write has its own thread, because the producer blocks while a topic is missing.
  */
 @Command(name = "kafka", description = "Publish each message to Apache Kafka.")
-public final class KafkaOutput extends BlockingOutput {
+public final class KafkaOutput implements Output {
   private static final String EPHEMERAL = "#ephemeral"; // Kafka allows no # in names
   private static final Pattern TOPIC_NAME = Pattern.compile("(?!\\.\\.?$)[a-zA-Z0-9._-]{1,249}");
 
@@ -78,6 +88,13 @@ public final class KafkaOutput extends BlockingOutput {
   private String key;
 
   @Option(
+      names = "--keep-timestamps",
+      description =
+          "Give records the messages' publish times (default: the time of sending). Kafka then"
+              + " deletes a backlog that is older than its retention at once.")
+  private boolean keepsTimestamps;
+
+  @Option(
       names = "--kafka-opt",
       paramLabel = "NAME=VALUE",
       description =
@@ -87,7 +104,17 @@ public final class KafkaOutput extends BlockingOutput {
 
   private final Map<String, Secret> values = new HashMap<>();
   private JsonPath keyPath;
-  private KafkaProducer<byte[], byte[]> producer;
+  private final ExecutorService threads =
+      Executors.newCachedThreadPool(
+          task -> {
+            Thread created = new Thread(task, "herald-output");
+            created.setDaemon(true);
+            return created;
+          });
+  private final AtomicLong successes = new AtomicLong(); // writes that have stored something
+  private KafkaProducer<byte[], byte[]> producer; // guarded by this; null once discarded
+
+  private record Row(Item item, ProducerRecord<byte[], byte[]> record) {}
 
   /** Kafka silently ignores the settings of a layer that {@code security.protocol} leaves out. */
   @Override
@@ -116,7 +143,14 @@ public final class KafkaOutput extends BlockingOutput {
     check();
     keyPath = key == null ? null : JsonPath.parse(key);
     settings.forEach((name, value) -> values.put(name, Secret.parse(value)));
-    producer = newProducer();
+    producer();
+  }
+
+  private synchronized KafkaProducer<byte[], byte[]> producer() {
+    if (producer == null) {
+      producer = newProducer();
+    }
+    return producer;
   }
 
   private KafkaProducer<byte[], byte[]> newProducer() {
@@ -136,63 +170,115 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   @Override
-  protected List<Failure> store(List<Item> items) throws IOException {
-    List<Future<RecordMetadata>> answers = send(items);
-    List<Failure> failures = new ArrayList<>();
-    for (int i = 0; i < answers.size(); i++) {
-      Throwable failure = failure(answers.get(i));
-      if (failure != null) {
-        failures.add(new Failure(items.get(i), reason(failure), fault(failure)));
-      }
+  public String target(Item item) {
+    return topic(item.topic());
+  }
+
+  @Override
+  public CompletionStage<List<Failure>> write(List<Item> items) {
+    // All records are built first, so that nothing is sent twice if the pipe has to isolate an
+    // invalid item.
+    return CompletableFuture.supplyAsync(() -> byTopic(items), threads).thenCompose(this::storeAll);
+  }
+
+  private Map<String, List<Row>> byTopic(List<Item> items) {
+    Map<String, List<Row>> rows = new LinkedHashMap<>();
+    for (Item item : items) {
+      ProducerRecord<byte[], byte[]> record = record(item);
+      rows.computeIfAbsent(record.topic(), any -> new ArrayList<>()).add(new Row(item, record));
     }
-    if (failures.size() == items.size()
-        && failures.stream().allMatch(each -> each.fault() == Fault.DESTINATION)) {
-      discardProducer();
-      throw new IOException(failures.get(0).reason()); // all failed, so the pipe backs off
+    return rows;
+  }
+
+  private CompletionStage<List<Failure>> storeAll(Map<String, List<Row>> byTopic) {
+    List<CompletableFuture<List<Failure>>> parts =
+        byTopic.values().stream()
+            .map(rows -> CompletableFuture.supplyAsync(() -> store(rows), threads))
+            .toList();
+    return CompletableFuture.allOf(parts.toArray(CompletableFuture<?>[]::new))
+        .thenApply(done -> parts.stream().flatMap(part -> part.join().stream()).toList());
+  }
+
+  /** Stores the records of one topic. */
+  private List<Failure> store(List<Row> rows) {
+    long successesBefore = successes.get();
+    KafkaProducer<byte[], byte[]> used = null;
+    List<Throwable> errors;
+    try {
+      used = producer();
+      errors = send(used, rows);
+    } catch (KafkaException | IllegalStateException e) {
+      discard(used); // it is unusable now, for example after an authorization failure
+      return rows.stream().map(row -> new Failure(row.item(), reason(e), Fault.DESTINATION)).toList();
+    }
+    if (errors.contains(null)) {
+      successes.incrementAndGet();
+    } else if (successes.get() == successesBefore
+        && errors.stream().allMatch(KafkaOutput::mayBeAboutProducer)) {
+      discard(used);
+    }
+    return failures(rows, errors);
+  }
+
+  /** Returns the error of each record, or null if it is stored. */
+  private static List<Throwable> send(KafkaProducer<byte[], byte[]> producer, List<Row> rows) {
+    List<Future<RecordMetadata>> answers = new ArrayList<>(rows.size());
+    Future<RecordMetadata> answer = null;
+    for (Row row : rows) {
+      // After a timeout, every other send would block just as long.
+      if (answer == null || !answer.isDone() || !(failure(answer) instanceof TimeoutException)) {
+        answer = producer.send(row.record());
+      }
+      answers.add(answer);
+    }
+    List<Throwable> errors = new ArrayList<>(answers.size());
+    answers.forEach(each -> errors.add(failure(each)));
+    return errors;
+  }
+
+  /**
+   * Kafka fails a whole batch for one invalid record, and accepts the later batches. A record that
+   * will be retried must not end up as the last of its key, so the later ones are retried too.
+   */
+  private static List<Failure> failures(List<Row> rows, List<Throwable> errors) {
+    List<Failure> failures = new ArrayList<>();
+    Set<ByteBuffer> retriedKeys = new HashSet<>();
+    for (int i = 0; i < rows.size(); i++) {
+      Item item = rows.get(i).item();
+      byte[] key = rows.get(i).record().key();
+      Throwable error = errors.get(i);
+      if (error != null) {
+        failures.add(new Failure(item, reason(error), fault(error)));
+        if (key != null && fault(error) == Fault.DESTINATION) {
+          retriedKeys.add(ByteBuffer.wrap(key));
+        }
+      } else if (key != null && !retriedKeys.isEmpty() && retriedKeys.contains(ByteBuffer.wrap(key))) {
+        failures.add(new Failure(item, "an earlier record of its key failed", Fault.DESTINATION));
+      }
     }
     return failures;
   }
 
-  private List<Future<RecordMetadata>> send(List<Item> items) throws IOException {
-    // Build all records first, so that nothing is sent twice if the pipe has to isolate an invalid
-    // item.
-    List<ProducerRecord<byte[], byte[]>> rows = items.stream().map(this::row).toList();
-    List<Future<RecordMetadata>> answers = new ArrayList<>(items.size());
-    Map<String, Future<RecordMetadata>> unknown = new HashMap<>();
-    try {
-      producer = producer == null ? newProducer() : producer;
-      for (ProducerRecord<byte[], byte[]> row : rows) {
-        Future<RecordMetadata> answer = unknown.get(row.topic());
-        if (answer == null) {
-          answer = producer.send(row);
-          if (answer.isDone() && failure(answer) instanceof TimeoutException) {
-            unknown.put(row.topic(), answer); // every other send would block just as long
-          }
-        }
-        answers.add(answer);
-      }
-    } catch (KafkaException | IllegalStateException e) {
-      discardProducer(); // it is unusable now, for example after an authorization failure
-      throw new IOException(reason(e), e);
-    }
-    return answers;
+  private static boolean mayBeAboutProducer(Throwable error) {
+    return fault(error) == Fault.DESTINATION && !(error instanceof TopicAuthorizationException);
   }
 
   /** The next producer reads the secrets and certificates again, which may have been rotated. */
-  private void discardProducer() {
-    if (producer != null) {
-      producer.close(Duration.ZERO);
+  private synchronized void discard(KafkaProducer<byte[], byte[]> used) {
+    if (used != null && used.equals(producer)) {
       producer = null;
+      used.close(Duration.ZERO);
     }
   }
 
-  private ProducerRecord<byte[], byte[]> row(Item item) {
-    ProducerRecord<byte[], byte[]> row =
-        new ProducerRecord<>(
-            topic(item.topic()), null, item.at().toEpochMilli(), key(item), item.body());
-    row.headers().add("nsq-id", item.id().getBytes(US_ASCII));
-    item.headers().forEach((name, text) -> row.headers().add(name, text.getBytes(UTF_8)));
-    return row;
+  private ProducerRecord<byte[], byte[]> record(Item item) {
+    Long timestamp = keepsTimestamps ? item.at().toEpochMilli() : null;
+    ProducerRecord<byte[], byte[]> record =
+        new ProducerRecord<>(target(item), null, timestamp, key(item), item.body());
+    record.headers().add("nsq-id", item.id().getBytes(US_ASCII));
+    record.headers().add("nsq-timestamp", Long.toString(item.timestampNanos()).getBytes(US_ASCII));
+    item.headers().forEach((name, text) -> record.headers().add(name, text.getBytes(UTF_8)));
+    return record;
   }
 
   private String topic(String name) {
@@ -239,10 +325,15 @@ public final class KafkaOutput extends BlockingOutput {
   }
 
   @Override
-  protected void end() {
-    if (producer != null) {
-      producer.close();
-    }
+  public synchronized void abandon() {
+    discard(producer);
+  }
+
+  /** Every write has completed, so the producer has nothing left to send. */
+  @Override
+  public void close() {
+    abandon();
+    threads.shutdown();
   }
 
   @Override
