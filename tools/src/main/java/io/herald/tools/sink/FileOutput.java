@@ -167,25 +167,25 @@ public final class FileOutput extends BlockingOutput implements Reopening {
   }
 
   @Override
-  protected List<Failure> store(List<Item> items) throws IOException {
+  protected List<Failure> store(List<Item> items) {
     Map<String, List<Item>> byTopic = new LinkedHashMap<>();
     items.forEach(
         item -> byTopic.computeIfAbsent(item.topic(), any -> new ArrayList<>()).add(item));
     List<Failure> failures = new ArrayList<>();
-    IOException failure = null;
     for (Map.Entry<String, List<Item>> each : byTopic.entrySet()) {
       try {
         files.computeIfAbsent(each.getKey(), TopicFile::new).write(each.getValue());
       } catch (IOException e) {
-        failure = e;
         each.getValue()
             .forEach(item -> failures.add(new Failure(item, e.toString(), Fault.DESTINATION)));
       }
     }
-    if (failures.size() == items.size()) {
-      throw failure;
-    }
     return failures;
+  }
+
+  @Override
+  public String target(Item item) {
+    return item.topic();
   }
 
   @Override

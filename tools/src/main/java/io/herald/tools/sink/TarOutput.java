@@ -154,6 +154,7 @@ public final class TarOutput extends BlockingOutput {
   }
 
   private void begin() throws IOException {
+    PrivateFiles.createDirectories(directory); // it may have been deleted
     name = currentName();
     for (int revision = 0; archive == null; revision++) {
       Path target = directory.resolve(revised(name, revision));

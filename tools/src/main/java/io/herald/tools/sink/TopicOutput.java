@@ -252,7 +252,7 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     producer.sendQueued();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
         .thenApply(done -> List.<Failure>of())
-        .exceptionallyCompose(failure -> failures(items, answers));
+        .exceptionally(failure -> failures(items, answers));
   }
 
   private CompletableFuture<?> send(Item item, Set<String> destination) {
@@ -273,22 +273,17 @@ public final class TopicOutput implements Output, ServerOptions.User, PartOption
     }
   }
 
-  private CompletionStage<List<Failure>> failures(
-      List<Item> items, List<CompletableFuture<?>> answers) {
+  private static List<Failure> failures(List<Item> items, List<CompletableFuture<?>> answers) {
     List<Failure> failures = new ArrayList<>();
-    boolean isUnreachable = true;
     for (int i = 0; i < items.size(); i++) {
       Throwable reason = answers.get(i).handle((done, failure) -> failure).join();
       if (reason != null) {
         boolean isPermanent = BrokerRejectedException.isPermanent(reason);
         Fault fault = isPermanent ? Fault.MESSAGE : Fault.DESTINATION;
         failures.add(new Failure(items.get(i), reason.getMessage(), fault));
-        isUnreachable &= !isPermanent;
       }
     }
-    return isUnreachable && failures.size() == items.size()
-        ? CompletableFuture.failedStage(new IOException(failures.get(0).reason()))
-        : CompletableFuture.completedStage(failures);
+    return failures;
   }
 
   @Override

@@ -101,8 +101,8 @@ class FileOutputTest {
     assumeFalse(Files.isReadable(file), "root reads everything");
     FileOutput output = output();
     output.open();
-    assertThat(output.write(List.of(NumberedInput.item(0, "line", Receipt.NONE))))
-        .failsWithin(Duration.ofSeconds(30));
+    Item item = NumberedInput.item(0, "line", Receipt.NONE);
+    assertThat(output.write(List.of(item)).toCompletableFuture().join()).hasSize(1);
     output.close();
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
     assertThat(file).hasContent("whole\n" + HALF);

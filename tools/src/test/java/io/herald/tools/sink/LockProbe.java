@@ -8,12 +8,12 @@ import java.nio.file.StandardOpenOption;
 import java.util.List;
 
 /** Tries a file's lock from another process, because this one cannot see that it has lost it. */
-final class LockProbe {
+public final class LockProbe {
   private static final int LOCKED = 3;
 
   private LockProbe() {}
 
-  static boolean isLocked(Path file) throws Exception {
+  public static boolean isLocked(Path file) throws Exception {
     List<String> command = JavaCommand.shortLived();
     command.addAll(List.of("-cp", System.getProperty("java.class.path")));
     command.addAll(List.of(LockProbe.class.getName(), file.toString()));

@@ -98,10 +98,11 @@ public abstract class OutputContract {
     outlasts(Trouble.THROTTLES);
   }
 
+  /** The message is also longer than the others, because syslog refuses nothing else. */
   @Test
   void aRejectedMessageIsKeptAndHarmsNoOther() throws Exception {
     start(Trouble.REJECTS_ONE);
-    passes(poison(source.item("{\"text\":\"" + POISON + "\"}")), 0);
+    passes(poison(source.item("{\"text\":\"" + POISON.repeat(500) + "\"}")), 0);
   }
 
   /** The good messages together exceed the limit too. */

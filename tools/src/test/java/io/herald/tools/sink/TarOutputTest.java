@@ -129,7 +129,7 @@ class TarOutputTest {
     return "message " + number + "\n".repeat(number % 700);
   }
 
-  private static List<String> bodies(Path path, Compression compression) throws IOException {
+  static List<String> bodies(Path path, Compression compression) throws IOException {
     List<String> bodies = new ArrayList<>();
     try (TarArchiveInputStream tar = TarArchive.read(Files.newInputStream(path), compression)) {
       while (tar.getNextEntry() != null) {
