@@ -1,7 +1,5 @@
 package io.herald.multijvm.integrations;
 
-import org.apache.kafka.clients.admin.NewTopic;
-import org.apache.kafka.clients.admin.Admin;
 import io.herald.multijvm.harness.ChildProcess;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
@@ -17,6 +15,8 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.PartitionInfo;
@@ -55,8 +55,8 @@ final class KafkaProcess implements AutoCloseable {
         num.partitions=3
         offsets.topic.replication.factor=1
         """
-            .formatted(controller, kafka.port, data)
- + String.join("\n", settings));
+                .formatted(controller, kafka.port, data)
+            + String.join("\n", settings));
     try {
       kafka.restart();
     } catch (AssertionError late) {

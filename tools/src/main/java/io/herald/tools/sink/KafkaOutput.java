@@ -1,15 +1,5 @@
 package io.herald.tools.sink;
 
-import org.apache.kafka.common.errors.TopicAuthorizationException;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.CompletableFuture;
-import java.util.Set;
-import java.util.HashSet;
-import java.nio.ByteBuffer;
-import io.herald.tools.pipe.Output;
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -18,16 +8,25 @@ import io.herald.client.Secret;
 import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
+import io.herald.tools.pipe.Output;
 import io.herald.tools.step.JsonBody;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Pattern;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerConfig;
@@ -41,6 +40,7 @@ import org.apache.kafka.common.errors.InvalidTopicException;
 import org.apache.kafka.common.errors.RecordBatchTooLargeException;
 import org.apache.kafka.common.errors.RecordTooLargeException;
 import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -50,7 +50,8 @@ import picocli.CommandLine.Option;
  * producer retries without duplicates. Only if it gives up, or if this process is killed, can a
  * record be stored twice; the duplicates then have the same {@code nsq-id} header.
  *
- * <p>Each topic of a write has its own thread, because the producer blocks while a topic is missing.
+ * <p>Each topic of a write has its own thread, because the producer blocks while a topic is
+ * missing.
  */
 @Command(name = "kafka", description = "Publish each message to Apache Kafka.")
 public final class KafkaOutput implements Output {
@@ -209,7 +210,9 @@ public final class KafkaOutput implements Output {
       errors = send(used, rows);
     } catch (KafkaException | IllegalStateException e) {
       discard(used); // it is unusable now, for example after an authorization failure
-      return rows.stream().map(row -> new Failure(row.item(), reason(e), Fault.DESTINATION)).toList();
+      return rows.stream()
+          .map(row -> new Failure(row.item(), reason(e), Fault.DESTINATION))
+          .toList();
     }
     if (errors.contains(null)) {
       successes.incrementAndGet();
@@ -252,7 +255,9 @@ public final class KafkaOutput implements Output {
         if (key != null && fault(error) == Fault.DESTINATION) {
           retriedKeys.add(ByteBuffer.wrap(key));
         }
-      } else if (key != null && !retriedKeys.isEmpty() && retriedKeys.contains(ByteBuffer.wrap(key))) {
+      } else if (key != null
+          && !retriedKeys.isEmpty()
+          && retriedKeys.contains(ByteBuffer.wrap(key))) {
         failures.add(new Failure(item, "an earlier record of its key failed", Fault.DESTINATION));
       }
     }

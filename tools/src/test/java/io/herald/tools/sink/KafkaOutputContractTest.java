@@ -66,7 +66,11 @@ class KafkaOutputContractTest extends OutputContract {
     List<String> command = JavaCommand.shortLived();
     command.addAll(List.of("-Xmx400m", "-cp", JARS + "/*", "kafka.Kafka"));
     command.add(Files.writeString(home.resolve("server.properties"), settings).toString());
-    kafka = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(home.resolve("out").toFile()).start();
+    kafka =
+        new ProcessBuilder(command)
+            .redirectErrorStream(true)
+            .redirectOutput(home.resolve("out").toFile())
+            .start();
   }
 
   @AfterAll
@@ -113,7 +117,8 @@ class KafkaOutputContractTest extends OutputContract {
 
   private static void forward(DataInputStream from, OutputStream to) throws IOException {
     int size = from.readInt();
-    to.write(ByteBuffer.allocate(Integer.BYTES + size).putInt(size).put(from.readNBytes(size)).array());
+    to.write(
+        ByteBuffer.allocate(Integer.BYTES + size).putInt(size).put(from.readNBytes(size)).array());
   }
 
   private static List<String> read(TopicPartition partition) {
