@@ -123,9 +123,7 @@ final class PipeRun implements AutoCloseable {
       return 0;
     } catch (CompletionException e) {
       err.println("herald: " + e.getCause().getMessage());
-      return e.getCause() instanceof Output.GoneException gone && gone.getCause() == null
-          ? 0
-          : FAILED;
+      return Output.GoneException.isNormal(e) ? 0 : FAILED;
     }
   }
 

@@ -26,6 +26,7 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private final Map<Integer, ArrayDeque<List<Item>>> waiting = new TreeMap<>();
   private int inputs = 1;
   private boolean isComplete;
+  private boolean isDeclined;
   private Exception failure;
   private AsyncCallback<Feed> callback;
 
@@ -63,6 +64,15 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
 
   long rejectedCount() {
     return rejected.sum();
+  }
+
+  /** Whether the reader of the output, such as "head", wants no more items, which is no loss. */
+  public synchronized boolean isDeclined() {
+    return isDeclined;
+  }
+
+  synchronized void decline() {
+    isDeclined = true;
   }
 
   synchronized Exception failure() {

@@ -4,6 +4,7 @@ import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /** Destination of the items of a pipe. */
@@ -36,6 +37,12 @@ public interface Output {
     /** An error, after which the output cannot continue. */
     public GoneException(String message, IOException cause) {
       super(message, cause);
+    }
+
+    /** Whether a pipe's failure, which may be null, only means that the reader has had enough. */
+    public static boolean isNormal(Throwable failure) {
+      Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
+      return reason instanceof GoneException && reason.getCause() == null;
     }
   }
 

@@ -149,6 +149,9 @@ public final class Pipe implements AutoCloseable {
 
   private void end(Done done, Throwable broken) {
     Throwable failure = broken == null ? feed.failure() : broken;
+    if (Output.GoneException.isNormal(failure)) {
+      feed.decline();
+    }
     writer.outputClosing();
     try {
       output.close();

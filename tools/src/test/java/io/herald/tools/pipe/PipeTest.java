@@ -388,6 +388,32 @@ class PipeTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void theInputLearnsWhetherTheReaderHasLeftOrFailed(boolean hasLeft) throws Exception {
+    CompletableFuture<Feed> started = new CompletableFuture<>();
+    Input input =
+        new Input() {
+          @Override
+          public void start(Feed feed) {
+            started.complete(feed);
+            new Some(0, "", 1, Receipt.NONE).start(feed);
+          }
+
+          @Override
+          public void close(Duration timeout) {}
+        };
+    IOException gone =
+        hasLeft
+            ? new Output.GoneException("closed")
+            : new Output.GoneException("full", new IOException());
+    Output output = items -> CompletableFuture.failedStage(gone);
+    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+      assertThatThrownBy(() -> pipe.ended().toCompletableFuture().join()).hasCause(gone);
+      assertThat(started.join().isDeclined()).isEqualTo(hasLeft);
+    }
+  }
+
   @Test
   void anOutputThatCannotOpenIsClosed() {
     AtomicBoolean isClosed = new AtomicBoolean();
