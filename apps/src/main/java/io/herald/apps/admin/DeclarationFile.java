@@ -66,10 +66,17 @@ final class DeclarationFile {
     } catch (MarkedYAMLException broken) {
       int line = broken.getProblemMark().getLine() + 1;
       String context = broken.getContext() == null ? "" : " (" + broken.getContext() + ")";
-      throw new IOException(name + ", line " + line + ": " + broken.getProblem() + context, broken);
+      String problem = broken.getProblem() + context + noBreakSpace(text);
+      throw new IOException(name + ", line " + line + ": " + problem, broken);
     } catch (YAMLException | IllegalArgumentException broken) { // the latter for a wrong escape
       throw new IOException(name + ": " + broken.getMessage(), broken);
     }
+  }
+
+  /** Text that was copied from a web page may have one, and the parser fails on a later line. */
+  private static String noBreakSpace(String text) {
+    long line = text.substring(0, text.indexOf('\u00A0') + 1).lines().count();
+    return line == 0 ? "" : "; line " + line + " has a no-break space, which YAML reads as a letter";
   }
 
   private static Node compose(String text) {
