@@ -405,7 +405,7 @@ class AdminCommandsTest {
         "channel seek t c|Missing required option",
         "channel seek t c --to=20261126|--to=20261126: this number is ambiguous",
         "channel create t c --from=3600|--from=3600: this number is ambiguous",
-        "tail t --from=soon|--from=soon: must be a time",
+        "tail t --from=start|; or beginning, end, offset:N or id:ID",
         "search t --field=level!=info|'level!' must name one field",
         "redrive t c --field=level=error,warn|is ambiguous",
         "dead-letters t c --field=level==error|is ambiguous",

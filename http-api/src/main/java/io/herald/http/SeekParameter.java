@@ -7,6 +7,8 @@ import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;
 import java.time.ZoneId;
+import java.time.ZonedDateTime;
+import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -15,7 +17,6 @@ import java.util.regex.Pattern;
  */
 final class SeekParameter {
   private static final Pattern TAGGED = Pattern.compile("([a-z_]+):(.+)", Pattern.DOTALL);
-  private static final Pattern TIME = Pattern.compile("\\d|now|today|yesterday");
 
   private SeekParameter() {}
 
@@ -37,12 +38,7 @@ final class SeekParameter {
           SeekTarget.offset(number(name + "=offset:N", tagged.group(2), MessageId.OFFSET_MAX));
       case "timestamp" -> moment(name + "=timestamp:T", text);
       case "id" -> message(name, tagged.group(2));
-      default -> {
-        if (tagged.matches() || !TIME.matcher(text).find()) {
-          throw invalid(name);
-        }
-        yield moment(name, text);
-      }
+      default -> time(name, text).orElseThrow(() -> invalid(name));
     };
   }
 
@@ -82,11 +78,20 @@ final class SeekParameter {
 
   /** Parses a message timestamp. */
   static SeekTarget moment(String name, String text) {
+    return time(name, text)
+        .orElseThrow(
+            () ->
+                HttpError.invalid(name + ": must be a time from 1970 to 2261: " + TimeText.FORMS));
+  }
+
+  private static Optional<SeekTarget> time(String name, String text) {
     try {
-      return SeekTarget.time(
-          TimeText.parse(text, NodeClock.instant().atZone(ZoneId.systemDefault())));
-    } catch (IllegalArgumentException wrong) {
-      throw HttpError.invalid(name + ": " + wrong.getMessage());
+      ZonedDateTime now = NodeClock.instant().atZone(ZoneId.systemDefault());
+      return Optional.of(SeekTarget.time(TimeText.parse(text, now)));
+    } catch (TimeText.AmbiguousException ambiguous) {
+      throw HttpError.invalid(name + ": " + ambiguous.getMessage());
+    } catch (IllegalArgumentException none) {
+      return Optional.empty();
     }
   }
 

@@ -76,7 +76,9 @@ final class DeclarationFile {
   /** Text that was copied from a web page may have one, and the parser fails on a later line. */
   private static String noBreakSpace(String text) {
     long line = text.substring(0, text.indexOf('\u00A0') + 1).lines().count();
-    return line == 0 ? "" : "; line " + line + " has a no-break space, which YAML reads as a letter";
+    return line == 0
+        ? ""
+        : "; line " + line + " has a no-break space, which YAML reads as a letter";
   }
 
   private static Node compose(String text) {

@@ -105,13 +105,18 @@ public class HttpOptions {
    * time zone applies, which may differ from the node's.
    */
   public final Instant time(String option, String text) {
+    return time(option, text, "");
+  }
+
+  private Instant time(String option, String text, String otherForms) {
     ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MICROS);
     Instant time;
     try {
       time = TimeText.parse(text, now);
     } catch (IllegalArgumentException wrong) {
+      String hint = wrong instanceof TimeText.AmbiguousException ? "" : otherForms;
       throw new ParameterException(
-          spec.commandLine(), option + "=" + text + ": " + wrong.getMessage(), wrong);
+          spec.commandLine(), option + "=" + text + ": " + wrong.getMessage() + hint, wrong);
     }
     Duration age = Duration.between(time, now);
     spec.commandLine()
@@ -128,6 +133,6 @@ public class HttpOptions {
   /** A position in a topic for the node, with any {@link #time} resolved; null if it is absent. */
   public final String position(String option, String text) {
     boolean isTime = text != null && !text.matches("beginning|end|(offset|id|last):.*");
-    return isTime ? time(option, text).toString() : text;
+    return isTime ? time(option, text, "; or beginning, end, offset:N or id:ID").toString() : text;
   }
 }

@@ -57,6 +57,15 @@ public final class TimeText {
   private static final DateTimeFormatter CLOCK_24 = formatter("H[:mm[:ss]]");
   private static final DateTimeFormatter CLOCK_12 = formatter("ah:mm[:ss]");
 
+  /** The text has the form of a time, but does not identify exactly one moment. */
+  public static final class AmbiguousException extends IllegalArgumentException {
+    private static final long serialVersionUID = 1L;
+
+    private AmbiguousException(String problem) {
+      super(problem);
+    }
+  }
+
   private TimeText() {}
 
   private static DateTimeFormatter formatter(String pattern) {
@@ -123,7 +132,7 @@ public final class TimeText {
         return Instant.ofEpochSecond(0, seconds.movePointRight(9).longValue());
       }
     }
-    throw new IllegalArgumentException(
+    throw new AmbiguousException(
         "this number is ambiguous, because it is no recent Unix time in seconds or milliseconds;"
             + " write a date as 2026-11-26 14:30, an age as 90s, or an offset as offset:N");
   }
@@ -159,7 +168,7 @@ public final class TimeText {
   private static Instant onlyMoment(LocalDateTime time, ZoneId zone, String abbreviation) {
     List<ZoneOffset> valid = zone.getRules().getValidOffsets(time);
     if (valid.isEmpty()) {
-      throw new IllegalArgumentException(
+      throw new AmbiguousException(
           "%s does not exist in %s, where the clocks skip it; add an offset such as %s"
               .formatted(time, zone, zone.getRules().getOffset(time)));
     }
@@ -169,12 +178,12 @@ public final class TimeText {
             .filter(at -> abbreviation.isEmpty() || abbreviation.equalsIgnoreCase(zoneName(at)))
             .toList();
     if (moments.isEmpty()) {
-      throw new IllegalArgumentException(
+      throw new AmbiguousException(
           ("the time zone %s is ambiguous, because %s does not use it at that time; write an"
                   + " offset such as +01:00, or a name such as Europe/Berlin")
               .formatted(abbreviation, zone));
     } else if (moments.size() > 1) {
-      throw new IllegalArgumentException(
+      throw new AmbiguousException(
           "%s is ambiguous, because it occurs twice in %s; add %s for the first or %s for the second"
               .formatted(time, zone, valid.get(0), valid.get(1)));
     }
