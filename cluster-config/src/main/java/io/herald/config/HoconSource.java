@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Reads Herald's config file: HOCON with flat kebab-case keys under {@code herald}. */
@@ -37,6 +38,9 @@ final class HoconSource {
   /** A substitution other than an environment variable, whose name no setting can have. */
   private static final Pattern REFERENCE =
       Pattern.compile("(?m)^\\h*+#.*|(\\$\\{(?!\\??[A-Z0-9_]++}))");
+
+  /** A line without quotes, up to its comment. */
+  private static final Pattern UNTIL_COMMENT = Pattern.compile("([^\"]*?)(?:#|//)");
 
   private final ConfigText main;
   private final List<String> warnings;
@@ -141,9 +145,10 @@ final class HoconSource {
   }
 
   private boolean isCutByComment(String text, ConfigValue value) {
-    Pattern cut = Pattern.compile("^[^#\"]*[=:]\\h*" + Pattern.quote(text) + "(?<!\\h)(?:#|//)");
     int before = Math.max(0, value.origin().lineNumber() - 1);
-    return fileOf(value).text().lines().skip(before).limit(1).anyMatch(cut.asPredicate());
+    String line = fileOf(value).text().lines().skip(before).findFirst().orElse("");
+    Matcher cut = UNTIL_COMMENT.matcher(line);
+    return cut.lookingAt() && !text.isBlank() && cut.group(1).endsWith(text);
   }
 
   private SettingException problem(String subject, ConfigValue value, String problem) {
