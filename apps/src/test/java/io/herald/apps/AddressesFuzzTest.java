@@ -3,6 +3,7 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.config.AddressRange;
 import io.herald.config.Endpoint;
 import io.herald.testkit.fuzz.FuzzTarget;
 import io.herald.tools.pipe.HostPort;
@@ -15,7 +16,7 @@ class AddressesFuzzTest extends FuzzTarget {
   @Override
   protected List<byte[]> samples() {
     return utf8(
-        "my_nsqd.example:4150", ":0", "10.0.0.7:65535", "[fe80::1%eth0]:4151", "[::1]", "4150");
+        "my_nsqd.example:4150", ":0", "10.0.0.7:65535", "[fe80::1%eth0]:4151", "[::1]", "4150", "10.0.0.0/8", "fd00::/8");
   }
 
   @Override
@@ -23,7 +24,18 @@ class AddressesFuzzTest extends FuzzTarget {
     String text = new String(input, UTF_8);
     boolean isNode = survivesFormatting(text, Endpoint::parseNode);
     boolean isOption = survivesFormatting(text, HostPort::parse);
-    return isNode || isOption;
+    return isRange(text) || isNode || isOption;
+  }
+
+  private static boolean isRange(String text) {
+    AddressRange range;
+    try {
+      range = AddressRange.parse(text);
+    } catch (IllegalArgumentException invalid) {
+      return false;
+    }
+    assertThat(range.contains(range.first())).isTrue();
+    return true;
   }
 
   /** Returns false if the text is rejected. */

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.common.text.FieldCondition;
 import io.herald.common.text.JsonPath;
 import io.herald.common.text.UntrustedJson;
 import java.io.IOException;
@@ -15,7 +16,7 @@ import java.util.List;
 
 /**
  * A path finds the same value in a stream, in a tree and in a copy of the field, and none after its
- * removal. An input is a path in one line, followed by a message.
+ * removal. An input is a path or a condition in one line, followed by a message.
  */
 class JsonPathFuzzTest extends FuzzTarget {
   private static final ObjectMapper JSON =
@@ -25,7 +26,7 @@ class JsonPathFuzzTest extends FuzzTarget {
   @Override
   protected List<byte[]> samples() {
     return utf8(
-        "a.b\n{\"x\":1,\"a\":{\"b\":\"v\"}}",
+        "a.b=v\n{\"x\":1,\"a\":{\"b\":\"v\"}}",
         "a.b.c\n{\"a.b\":{\"c\":1},\"a\":{\"b.c\":2,\"b.c.d\":3}}",
         "$.items[1].id\n{\"items\":[{\"id\":1},{\"id\":[2]}]}",
         "/a~1b/0/~0\n{\"a/b\":[{\"~\":true}]}",
@@ -38,7 +39,7 @@ class JsonPathFuzzTest extends FuzzTarget {
     JsonPath path;
     JsonNode message;
     try {
-      path = JsonPath.parse(parts[0]);
+      path = FieldCondition.parse(parts[0]).path();
       message = JSON.readTree(parts[parts.length - 1]);
     } catch (IllegalArgumentException | JsonProcessingException malformed) {
       return false;
