@@ -16,7 +16,14 @@ class AddressesFuzzTest extends FuzzTarget {
   @Override
   protected List<byte[]> samples() {
     return utf8(
-        "my_nsqd.example:4150", ":0", "10.0.0.7:65535", "[fe80::1%eth0]:4151", "[::1]", "4150", "10.0.0.0/8", "fd00::/8");
+        "my_nsqd.example:4150",
+        ":0",
+        "10.0.0.7:65535",
+        "[fe80::1%eth0]:4151",
+        "[::1]",
+        "4150",
+        "10.0.0.0/8",
+        "fd00::/8");
   }
 
   @Override

@@ -51,7 +51,8 @@ class ConfigTextFuzzTest extends FuzzTarget {
   private static List<GivenValue> read(Path file) {
     SettingOrigin origin = SettingOrigin.file(SettingOrigin.Kind.CONFIG_FILE, "test", 1);
     try {
-      ConfigText text = ConfigText.of(new GivenValue("config", "--config", List.of(file.toString()), origin));
+      ConfigText text =
+          ConfigText.of(new GivenValue("config", "--config", List.of(file.toString()), origin));
       return text.isNsqdFile()
           ? new NsqdTomlSource(Program.NSQD, text, new ArrayList<>()).read()
           : new HoconSource(text, new ArrayList<>()).read();

@@ -25,7 +25,10 @@ class ShellWordsFuzzTest extends FuzzTarget {
       assertThat(invalid).hasMessageMatching("(?s)[1-9]\\d*: .+");
       return false;
     }
-    String quoted = words.stream().map(word -> "'" + word.replace("'", "'\\''") + "'").collect(Collectors.joining(" "));
+    String quoted =
+        words.stream()
+            .map(word -> "'" + word.replace("'", "'\\''") + "'")
+            .collect(Collectors.joining(" "));
     assertThat(ShellWords.split(quoted)).isEqualTo(words);
     return !words.isEmpty();
   }

@@ -138,6 +138,10 @@ public record CallerLine(String name, String credential, List<Role> roles, List<
               + " typographic quotes or no-break spaces: "
               + regex);
     }
+    if (regex.startsWith("#")) { // after a comma, the words of a comment would grant topics
+      throw new IllegalArgumentException(
+          "a topic pattern cannot start with #; to start a comment, put a space before it");
+    }
     try {
       return new RegexSet(RegexSet.FROM_OPERATOR).compile(regex);
     } catch (PatternSyntaxException wrong) {

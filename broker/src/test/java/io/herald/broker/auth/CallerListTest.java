@@ -111,6 +111,7 @@ class CallerListTest {
         "a HASH read|has no topics. Add * after its roles",
         "a HASH read # *|has no topics",
         "a HASH read * x|cannot be combined",
+        "a HASH read orders,# audit|cannot start with #",
         "a b/c HASH read *|second field must start with sha256:, cn: or dn:",
         "a! HASH read *|the name may only contain",
         "a HASH write *|roles must be publish, consume, monitor, read or admin",

@@ -32,7 +32,9 @@ class PemFileFuzzTest extends FuzzTarget {
 
   @Override
   protected List<byte[]> samples() {
-    return utf8("subject=CN=a\n" + CERTIFICATE + KEY, "# -----BEGIN CERTIFICATE-----\n" + KEY.strip() + CERTIFICATE);
+    return utf8(
+        "subject=CN=a\n" + CERTIFICATE + KEY,
+        "# -----BEGIN CERTIFICATE-----\n" + KEY.strip() + CERTIFICATE);
   }
 
   @Override

@@ -10,7 +10,8 @@ import java.util.List;
 
 /** A time is rejected, or is within the supported range and the same in RFC 3339. */
 class TimeTextFuzzTest extends FuzzTarget {
-  private static final ZonedDateTime NOW = ZonedDateTime.parse("2026-12-20T09:05:00+01:00[Europe/Berlin]");
+  private static final ZonedDateTime NOW =
+      ZonedDateTime.parse("2026-12-20T09:05:00+01:00[Europe/Berlin]");
 
   @Override
   protected List<byte[]> samples() {
