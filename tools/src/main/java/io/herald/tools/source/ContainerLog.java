@@ -29,6 +29,9 @@ final class ContainerLog implements LineJoiner {
   /** How many bytes of the next file are searched for the rest of a line. */
   private static final int LOOKAHEAD_BYTES = 8 << 20;
 
+  /** A program may write a long line slowly, and its first pieces are not a line. */
+  private static final long PIECES_WAIT_SECONDS = 60;
+
   /** The container's stdout or stderr. */
   private static final class Stream {
     private final String name;
@@ -95,7 +98,8 @@ final class ContainerLog implements LineJoiner {
   private void add(long from, long next, Line part, LineSplitter.Lines records) {
     readSecond(part.time());
     for (Stream each : streams.values()) { // flush here, because the file may never be idle
-      if (second - each.second > options.timeout().toSeconds()) {
+      long wait = Math.max(options.timeout().toSeconds(), each.hasPieces ? PIECES_WAIT_SECONDS : 0);
+      if (second - each.second > wait) {
         end(each, records);
       }
     }

@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import io.herald.tools.pipe.Feed;
 
 import io.herald.common.file.FileStatus;
 import io.herald.tools.pipe.Item;
@@ -54,6 +55,7 @@ final class FollowedFile {
   record Target(
       Window window,
       Rejects rejects,
+      Feed feed,
       boolean savesPositions,
       LineOptions options,
       RecordOptions records,
@@ -611,7 +613,7 @@ final class FollowedFile {
     } else if (endsInLine && isQuiet && recentEnd <= size) {
       finish(items);
     } else if (isIdle(target.records().timeout())) {
-      if (isScanned || isMissing() || !mayBeSplit) { // a scan may find the next file
+      if (!mayBeSplit || isMissing() || (isScanned && isQuiet)) { // a scan may find the next file
         reader.endRecord(new Messages(items));
       }
       if (endsInLine && !isWaitLogged) {
@@ -746,6 +748,7 @@ final class FollowedFile {
 
     @Override
     public void reject(long from, long next, Rejects.Content line, String reason) {
+      target.feed().countRejected();
       pending(from, next, null).save(line, reason);
     }
   }

@@ -81,6 +81,7 @@ final class LineIntake {
 
   /** Rejects a line that cannot be converted to an item. */
   void reject(Rejects.Content line, String reason) {
+    feed.countRejected();
     reject(count.incrementAndGet(), line, reason);
   }
 

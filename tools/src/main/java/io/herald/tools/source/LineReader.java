@@ -1,7 +1,7 @@
 package io.herald.tools.source;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.charset.CharacterCodingException;
-import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,8 +55,9 @@ final class LineReader {
     }
     if (line == null && limit.last() != null) {
       limit.last().convertFrom(encoding.charset());
-    } else if (from == 0 && encoding.carriageReturn() != null && hasZero(text)) {
-      LOG.warn("{} has zero bytes; if it is UTF-16 or UTF-32, set --encoding", limit.source());
+    }
+    if (from == 0 && encoding.carriageReturn() != null) {
+      checkFirstLine(text);
     }
     if (joiner != null) {
       joiner.add(from, next, text, records(messages));
@@ -68,8 +69,15 @@ final class LineReader {
     }
   }
 
-  private static boolean hasZero(byte[] text) {
-    return text != null && IntStream.range(0, text.length).anyMatch(i -> text[i] == 0);
+  /** Such bytes may be meant, so the line is delivered as it is. */
+  private void checkFirstLine(byte[] line) {
+    String text =
+        line != null ? new String(line, UTF_8) : limit.last() == null ? "" : limit.last().head();
+    if (text.indexOf(0) >= 0) {
+      LOG.warn("{} has zero bytes; if it is UTF-16 or UTF-32, set --encoding", limit.source());
+    } else if (text.indexOf('\r') >= 0) {
+      LOG.warn("{} has carriage returns within a line; only LF or CRLF ends one", limit.source());
+    }
   }
 
   /** Where the joiner passes its records. */

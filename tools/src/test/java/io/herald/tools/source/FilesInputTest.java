@@ -35,7 +35,7 @@ class FilesInputTest {
     ActorSystem system = ActorSystem.create("files-test");
     try (Pipe pipe = Pipe.start(system, input, List.of(rejecting), output)) {
       output.await(2);
-      assertThat(pipe.ended().toCompletableFuture()).isNotDone();
+      assertThat(pipe.stats().rejected()).isEqualTo(2);
     } finally {
       system.terminate();
     }

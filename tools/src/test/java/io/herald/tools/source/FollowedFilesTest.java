@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import io.herald.tools.pipe.Feed;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16BE;
@@ -83,7 +84,7 @@ class FollowedFilesTest {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.lines.window(),
-            new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add),
+            new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add), new Feed(),
             true,
             options.lines,
             options.records,
@@ -1119,5 +1120,30 @@ class FollowedFilesTest {
     assertThat(lines(files)).containsExactly("good");
     assertThat(losses).hasSize(1);
     assertThat(lines(restart(files, "app.log"))).containsExactly("too long");
+  }
+
+  @Test
+  void theFirstPiecesOfAContainersLineWaitForItsRest() throws IOException {
+    FollowedFiles files = follow("app.log", false, "--multiline-wait=0s");
+    write("app.log", "2026-12-22T12:00:00Z stdout P order 7\n");
+    assertThat(lines(files)).isEmpty();
+    write("app.log", "2026-12-22T12:00:30Z stdout F  stored\n2026-12-22T12:00:31Z stdout P end\n");
+    assertThat(lines(files)).containsExactly("order 7 stored");
+    skipped = LAST_LINE_WAIT;
+    assertThat(lines(files)).containsExactly("end");
+  }
+
+  @Test
+  void aFileWhoseLinesAreProbablyMisreadIsReported() throws IOException {
+    try (CapturedLog log = CapturedLog.of(LineReader.class)) {
+      write("mac.log", "one\rtwo\r\n");
+      Files.writeString(directory.resolve("wide.log"), "one\ntwo\n", UTF_16LE);
+      write("windows.log", "one\r\ntwo\r\n");
+      lines(follow("*.log", false));
+      assertThat(ownLines(log))
+          .satisfiesExactlyInAnyOrder(
+              line -> assertThat(line).contains("mac.log has carriage returns"),
+              line -> assertThat(line).contains("wide.log has zero bytes", "--encoding"));
+    }
   }
 }

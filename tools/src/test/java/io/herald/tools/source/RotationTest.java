@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+import io.herald.tools.pipe.Feed;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.CREATE;
@@ -289,7 +290,7 @@ class RotationTest {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.window(),
-            new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}),
+            new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}), new Feed(),
             true,
             options,
             records,
