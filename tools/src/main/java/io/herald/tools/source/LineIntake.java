@@ -86,6 +86,9 @@ final class LineIntake {
   }
 
   private void reject(long number, Rejects.Content line, String reason) {
+    if (feed.isDeclined()) { // as in "herald pipe ... to stdout | head"
+      return;
+    }
     if (rejects.keep("line " + number + " of " + name, line, reason) && failsOnRejects) {
       feed.fail(
           new IOException(

@@ -28,7 +28,7 @@ final class LineLimit implements AutoCloseable {
     @Option(
         names = "--max-line",
         paramLabel = "BYTES",
-        defaultValue = "1048576",
+        defaultValue = "1MiB",
         description = {
           "Maximum size of a line, like nsqd's --max-msg-size (default: ${DEFAULT-VALUE}).",
           "Steps such as add and encode make lines longer, so allow some headroom."

@@ -20,7 +20,7 @@ final class LineOptions {
   @Option(
       names = "--max-in-flight-bytes",
       paramLabel = "BYTES",
-      defaultValue = "67108864",
+      defaultValue = "64MiB",
       description = "Maximum total size of these lines (default: ${DEFAULT-VALUE}).")
   private long bytesMax;
 

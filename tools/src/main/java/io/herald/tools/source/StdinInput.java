@@ -9,7 +9,6 @@ import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -19,10 +18,8 @@ import java.util.TimerTask;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.TypeConversionException;
 
 /**
  * Turns each line of standard input into a message. The pipe ends at end of input, and fails if a
@@ -48,7 +45,7 @@ public final class StdinInput implements Input {
   @Option(
       names = "--delimiter",
       paramLabel = "BYTE",
-      converter = Delimiter.class,
+      converter = PartOptions.Delimiter.class,
       description = {
         "Byte that ends a message, such as \\0 or \\n; all other bytes are kept.",
         "By default, the input is text whose lines end with LF or CRLF."
@@ -194,27 +191,6 @@ public final class StdinInput implements Input {
     if (intake != null) {
       end();
       intake.close(timeout);
-    }
-  }
-
-  /**
-   * Parses a single byte, given literally or as {@code \n}, {@code \r}, {@code \t} or {@code \0}.
-   */
-  static final class Delimiter implements ITypeConverter<Byte> {
-    @Override
-    public Byte convert(String text) {
-      byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-      if (bytes.length == 1) {
-        return bytes[0];
-      }
-      return switch (text) {
-        case "\\n" -> (byte) '\n';
-        case "\\r" -> (byte) '\r';
-        case "\\t" -> (byte) '\t';
-        case "\\0" -> (byte) 0;
-        default ->
-            throw new TypeConversionException("a delimiter must be a single byte, not " + text);
-      };
     }
   }
 }

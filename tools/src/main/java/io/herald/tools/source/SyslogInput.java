@@ -135,7 +135,7 @@ public final class SyslogInput implements Input {
   @Option(
       names = "--udp-buffer",
       paramLabel = "BYTES",
-      defaultValue = "4194304",
+      defaultValue = "4MiB",
       description =
           "Size of the receive buffer for datagrams; see net.core.rmem_max (default:"
               + " ${DEFAULT-VALUE}).")

@@ -199,4 +199,13 @@ class StdinInputTest {
     }
     assertThat(Files.readAllLines(rejects)).containsExactlyInAnyOrder("one", "two", "thr");
   }
+
+  @Test
+  void linesThatTheOutputsReaderDoesNotWantAreNotSaved() {
+    Output closed = items -> CompletableFuture.failedStage(new Output.GoneException("enough"));
+    Path rejects = directory.resolve("rejects");
+    assertThatThrownBy(() -> run("one\ntwo\n", List.of(), closed, "--rejects=" + rejects))
+        .hasCauseInstanceOf(Output.GoneException.class);
+    assertThat(rejects).isEmptyFile();
+  }
 }
