@@ -169,7 +169,14 @@ public final class FilesInput implements Input {
     Duration lastLineWait = Collections.max(List.of(idle, ExistingFile.TICK));
     FollowedFile.Target target =
         new FollowedFile.Target(
-            window, rejects, feed, positionsFile != null, options, records, lastLineWait, withHeaders);
+            window,
+            rejects,
+            feed,
+            positionsFile != null,
+            options,
+            records,
+            lastLineWait,
+            withHeaders);
     boolean startsAtEnd = start == Start.END && positions.areNew();
     files = new FollowedFiles(patterns(), target, topic, startsAtEnd, idle, openMax);
     if (!positions.areNew()) {

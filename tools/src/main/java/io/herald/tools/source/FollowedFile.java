@@ -1,7 +1,7 @@
 package io.herald.tools.source;
-import io.herald.tools.pipe.Feed;
 
 import io.herald.common.file.FileStatus;
+import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
 import java.io.IOException;
@@ -492,7 +492,7 @@ final class FollowedFile {
 
   /**
    * Where to continue. If the position is within a line that has since grown, the whole line is
-   * read, because its rest alone would look like a line of its own.
+   * read, because its rest alone would look like a separate line.
    */
   private long lineStart(FileText text) throws IOException {
     LineEncoding found = target.records().encoding(text.read(0, LineEncoding.MARK_BYTES));

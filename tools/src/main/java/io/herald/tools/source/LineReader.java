@@ -1,4 +1,5 @@
 package io.herald.tools.source;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.charset.CharacterCodingException;

@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import io.herald.tools.pipe.Feed;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16BE;
@@ -19,6 +18,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.testkit.CapturedLog;
+import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.TopicPattern;
@@ -84,7 +84,8 @@ class FollowedFilesTest {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.lines.window(),
-            new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add), new Feed(),
+            new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add),
+            new Feed(),
             true,
             options.lines,
             options.records,
@@ -1039,7 +1040,7 @@ class FollowedFilesTest {
     Files.writeString(log, "led", charset, APPEND);
     assertThat(lines(files)).isEmpty();
     skipped = skipped.plus(LAST_LINE_WAIT);
-    assertThat(lines(files)).as("its rest is no line of its own").containsExactly("failed");
+    assertThat(lines(files)).as("its rest is not a separate line").containsExactly("failed");
     Files.writeString(log, "\r\nnext\n", charset, APPEND);
     assertThat(lines(files)).containsExactly("next");
   }

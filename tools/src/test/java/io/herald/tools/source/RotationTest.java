@@ -1,5 +1,4 @@
 package io.herald.tools.source;
-import io.herald.tools.pipe.Feed;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.CREATE;
@@ -10,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import ch.qos.logback.classic.Level;
 import io.herald.testkit.CapturedLog;
 import io.herald.testkit.Volume;
+import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.TopicPattern;
@@ -290,7 +290,8 @@ class RotationTest {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.window(),
-            new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}), new Feed(),
+            new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}),
+            new Feed(),
             true,
             options,
             records,
