@@ -247,6 +247,8 @@ public final class SyslogOutput extends BlockingOutput {
     String limit;
     if (length > sizeMax) {
       limit = "which exceeds --max-size=" + sizeMax;
+    } else if (4L * length + 3 > sizeMax && escapedLength(message.bytes()) > sizeMax) {
+      limit = "which exceeds --max-size=" + sizeMax + " once its control characters are escaped";
     } else if (udp != null && length > DATAGRAM_MAX) {
       limit = "which do not fit into a datagram";
     } else if (length >= refusedBytes) {
@@ -256,6 +258,18 @@ public final class SyslogOutput extends BlockingOutput {
     }
     String reason = "it has " + length + " bytes with its syslog header, " + limit;
     return Optional.of(new Failure(message.item(), reason, Fault.MESSAGE));
+  }
+
+  /**
+   * rsyslog writes a control character as four bytes, such as #012, and cuts the result three bytes
+   * before its limit.
+   */
+  private static long escapedLength(byte[] message) {
+    long controls = 0;
+    for (byte each : message) {
+      controls += each >= 0 && each < ' ' ? 1 : 0;
+    }
+    return message.length + (controls == 0 ? 0 : 3 * controls + 3);
   }
 
   /** Only a connected socket learns that nothing listens on the server's port. */

@@ -60,6 +60,16 @@ class SyslogServersTest {
         "--max-size=1000000");
   }
 
+  @Test
+  void aStackTraceIsOneWholeRecordAlthoughRsyslogEscapesItsLineFeeds() throws Exception {
+    start("rsyslogd");
+    String lines = "x\n".repeat(100);
+    expect(
+        List.of("first", lines + sized(8_093 - 500), "last"),
+        List.of(lines + sized(8_094 - 500)),
+        "--tcp=127.0.0.1:" + port);
+  }
+
   /** The body of a message that has this size with its header. */
   private static String sized(int bytes) {
     return "x".repeat(bytes - HEADER_BYTES);
@@ -87,7 +97,9 @@ class SyslogServersTest {
   }
 
   private List<String> records() throws IOException {
-    return Files.readAllLines(directory.resolve("records"));
+    return Files.readAllLines(directory.resolve("records")).stream()
+        .map(record -> record.replace("#012", "\n"))
+        .toList();
   }
 
   private void start(String name) throws Exception {

@@ -186,7 +186,7 @@ class TarOutputTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"deleted", "replaced", "truncated"})
-  void laterMessagesGoToANewArchiveIfTheOpenOneIs(String change) throws Exception {
+  void laterMessagesGoToAnotherArchiveIfTheOpenOneIs(String change) throws Exception {
     TarOutput output = NumberedInput.with(new TarOutput(), "--output-dir=" + directory);
     output.open();
     write(output, "early");
