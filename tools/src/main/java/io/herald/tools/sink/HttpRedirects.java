@@ -28,6 +28,9 @@ final class HttpRedirects {
       Pattern.compile(
           "(?i)[/_-](log[-_]?[io]n|sign[-_]?in|sso|saml2?|o?auth2?|authori[sz]e|authenticate)\\b");
 
+  /** Has a digit, but is not the version of an API that has moved. */
+  private static final Pattern RESOURCE_ID = Pattern.compile("(?!v\\d)\\D*\\d.*");
+
   /** A mere link to a login is not one. */
   private static final Pattern LOGIN_FORM =
       Pattern.compile(
@@ -108,10 +111,11 @@ final class HttpRedirects {
   /** Web frameworks use 302 in the same way, as from /orders to /orders/1. */
   private static boolean namesResult(WebResponse response) {
     URI from = response.uri;
-    Pattern child = Pattern.compile(Pattern.quote(path(from).replaceFirst("/$", "")) + "/.*\\d.*");
+    String parent = path(from).replaceFirst("/?$", "/");
     boolean isChild =
         location(response)
-            .filter(to -> isSameHost(from, to) && child.matcher(path(to)).matches())
+            .filter(to -> isSameHost(from, to) && path(to).startsWith(parent))
+            .filter(to -> RESOURCE_ID.matcher(path(to).substring(parent.length())).matches())
             .isPresent();
     boolean isBelowRoot = path(from).length() > 1;
     return response.method.equals("POST")

@@ -175,7 +175,8 @@ class HttpSenderTest {
     "303, /result, 401, who, false",
     "303, /users/sign_in, 200, {}, false",
     "302, /orders/1, 200, {}, true",
-    "302, /orders/v2, 405, use POST, false",
+    "302, /orders/2, 405, use POST, false",
+    "302, /orders/v2, 200, {}, false",
     "302, /maintenance, 200, {}, false"
   })
   void aRedirectToTheResultOfAPostFinishesIt(
