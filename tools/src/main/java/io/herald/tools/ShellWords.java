@@ -2,6 +2,8 @@ package io.herald.tools;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Splits text into commands and words as a POSIX shell does, with its quotes, backslashes and
@@ -9,8 +11,11 @@ import java.util.List;
  * the input that matches them.
  */
 final class ShellWords {
-  private static final String OPERATORS = ";&|<>()";
+  private static final String OPERATORS = ";&|>()";
   private static final String TYPOGRAPHIC_QUOTES = "‘’‚“”„«»";
+  private static final String IS_OPERATOR =
+      " is a shell operator; write one pipe per line, and quote text that has it";
+  private static final Pattern PLACEHOLDER = Pattern.compile("<[A-Z_]+>");
   private static final String DASHES = "–—−";
 
   /** The words of a command, and the number of the line on which it starts. */
@@ -78,10 +83,19 @@ final class ShellWords {
         case '\'' -> singleQuoted(word);
         case '"' -> doubleQuoted(word);
         case '\\' -> word.append(escaped());
+        case '<' -> word.append(placeholder());
         default -> word.append(unquoted(c, word));
       }
     }
     return word.toString();
+  }
+
+  /** The names of files and indexes have placeholders such as {@code <TOPIC>}. */
+  private String placeholder() {
+    Matcher name = PLACEHOLDER.matcher(text).region(at - 1, text.length());
+    require(name.lookingAt(), "<" + IS_OPERATOR);
+    at = name.end();
+    return name.group();
   }
 
   private void singleQuoted(StringBuilder word) {
@@ -120,8 +134,7 @@ final class ShellWords {
   private char unquoted(char c, StringBuilder before) {
     requireNoExpansion(c, "'\"");
     if (OPERATORS.indexOf(c) >= 0) {
-      throw problem(
-          c + " is a shell operator; write one pipe per line, and quote text that has it");
+      throw problem(c + IS_OPERATOR);
     } else if (TYPOGRAPHIC_QUOTES.indexOf(c) >= 0) {
       throw problem(c + " is a typographic quote; type ' or \" instead");
     } else if (Character.isSpaceChar(c)

@@ -21,6 +21,12 @@ class ShellWordsTest {
   }
 
   @Test
+  void placeholdersNeedNoQuotes() {
+    assertThat(ShellWords.split("--index <TOPIC>.<SHORT_HOST><REV>"))
+        .containsExactly("--index", "<TOPIC>.<SHORT_HOST><REV>");
+  }
+
+  @Test
   void commentsAndContinuationsWorkWithEveryLineEnd() {
     for (String end : List.of("\n", "\r\n", "\r")) {
       String text = String.join(end, "# it's \\", "a b#c \\", "\td # e", "", "f *.log");
@@ -43,6 +49,8 @@ class ShellWordsTest {
         "~/logs -> home directory",
         "--dir=~/logs -> home directory",
         "a > b -> > is a shell operator",
+        "a <b -> < is a shell operator",
+        "a.<REV>> b -> > is a shell operator",
         "a; b -> ; is a shell operator",
         "a|b -> | is a shell operator",
         "a & -> & is a shell operator",
