@@ -125,8 +125,9 @@ final class ChannelOrder {
     }
 
     @Override
-    public void lost(long offset) {
+    public boolean lost(long offset) {
       add(offset, KeyOrder.NO_KEY);
+      return false; // its redelivery skips it
     }
 
     private void add(long offset, long hash) {
@@ -193,8 +194,8 @@ final class ChannelOrder {
     }
 
     @Override
-    public void lost(long offset) {
-      order.lose(offset);
+    public boolean lost(long offset) {
+      return order.lose(offset);
     }
 
     @Override

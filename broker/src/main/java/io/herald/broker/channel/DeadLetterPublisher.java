@@ -216,8 +216,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   }
 
   @Override
-  public void lost(long offset) {
-    deadLetters.lose(offset);
+  public boolean lost(long offset) {
+    return deadLetters.lose(offset);
   }
 
   @Override

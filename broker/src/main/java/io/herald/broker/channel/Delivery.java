@@ -690,8 +690,8 @@ final class Delivery {
     }
 
     @Override
-    public void lost(long offset) {
-      ledger.skip(offset);
+    public boolean lost(long offset) {
+      return ledger.skip(offset);
     }
 
     @Override

@@ -27,8 +27,11 @@ final class MessageFetch {
     /** The message was read; its frame starts at {@code position}. */
     void take(long offset, MessageBatch batch, int position);
 
-    /** The message is missing from the log. */
-    void lost(long offset);
+    /**
+     * The message is missing from the log. Returns whether the channel skips it for that reason. It
+     * may have expired or been discarded during the round, and then deleted by retention.
+     */
+    boolean lost(long offset);
 
     /** The message cannot be read at the moment; the other messages are still fetched. */
     void unreadable(long offset);
@@ -218,8 +221,10 @@ final class MessageFetch {
 
   private void lose() {
     missedIn = null;
-    context.reportMissing(1, offsets[next]);
-    receiver.lost(offsets[next++]);
+    long offset = offsets[next++];
+    if (receiver.lost(offset)) {
+      context.reportMissing(1, offset);
+    }
     ask();
   }
 

@@ -15,11 +15,14 @@ import io.herald.broker.inspect.SearchMessages;
 import io.herald.broker.inspect.SearchMessages.SearchFound;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
+import io.herald.broker.request.Change;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
+import io.herald.broker.stats.Count;
+import io.herald.broker.stats.Discards;
 import io.herald.config.Settings;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
@@ -30,6 +33,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -138,6 +142,34 @@ class PartialOutageTest {
     assertThat(consumer.consume(2)).containsExactly(keyed("b", 1), keyed("b", 2));
     recover();
     assertThat(consumer.consume(2)).containsExactly(keyed("a", 1), keyed("a", 2));
+  }
+
+  @Test
+  void messagesThatAreDiscardedAndDeletedWhileTheyAreReadAreNotLost() throws Exception {
+    configure(Map.of());
+    evict();
+    TestConsumer consumer = world.subscribe("c", LONG).ready(FILLERS);
+    List<Received> old = Stream.generate(consumer::next).limit(FILLERS).toList();
+    consumer.ready(0);
+    old.forEach(each -> consumer.requeue(each, 0));
+    begin(Fault.HANGS);
+    consumer.ready(FILLERS);
+    Await.until("they are requeued", () -> world.stats("c").value(Count.REQUEUED) == FILLERS);
+
+    world.apply(new Change.EmptyChannel(C));
+    world.configure(new TopicConfig(SettingValues.of(Map.of("retention-age", "0s")), Map.of()));
+    Await.until(
+        "their segments are deleted",
+        () -> {
+          world.housekeep();
+          return world.extent().segments().get(0).baseOffset() > old.get(1).offset();
+        });
+    recover();
+    world.publish("new");
+    consumer.requeue(consumer.next(), 0); // its retry is read after those of the old ones
+
+    assertThat(consumer.consume(1)).containsExactly("new");
+    assertThat(world.shared.stats().discards().total(Discards.Reason.LOST)).isZero();
   }
 
   @Test
