@@ -140,6 +140,16 @@ class WrongClockTest {
     Await.until("ttl and retention have deleted the old messages", this::stored, left -> left == 1);
   }
 
+  @ParameterizedTest
+  @CsvSource({"0, true", "59, true", "-59, true", "61, false", "-61, false"})
+  void aRestoredNodeExpiresAtOnceOnlyIfItsClockAgreesWithThePoint(int minutes, boolean expires) {
+    NodeClock.saveIfConfirmedBy(NodeClock.millis() - minutes * 60_000L, clockFile);
+
+    clock.restart(clockFile);
+
+    assertThat(NodeClock.mayExpire(LONG)).isEqualTo(expires);
+  }
+
   @Test
   void withTheRightClockAKeyLastsForTheWindowOrUntilItIsOneTooMany() {
     assertThat(List.of("a", "b", "c", "d")).noneMatch(this::isRepeat);

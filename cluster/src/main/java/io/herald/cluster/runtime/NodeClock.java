@@ -210,8 +210,25 @@ public final class NodeClock {
     } else if (isTrusted()) {
       node.trusted = latest;
     }
+    write(file, node.trusted, latest);
+  }
+
+  /**
+   * Stores the current time as a trusted one, if another node has recently had nearly the same
+   * time. A restored node would otherwise deliver expired messages for up to an hour.
+   *
+   * @param otherMillis that node's time, since 1970
+   */
+  public static void saveIfConfirmedBy(long otherMillis, Path file) {
+    if (isTrusted() && Math.abs(millis() - otherMillis) <= ERROR_MAX.toMillis()) {
+      var now = new Saved(nanos(), TRUSTED_AFTER);
+      write(file, now, now);
+    }
+  }
+
+  private static void write(Path file, Saved trusted, Saved latest) {
     ByteBuffer bytes = ByteBuffer.allocate(FILE_BYTES);
-    for (Saved each : List.of(node.trusted, latest)) {
+    for (Saved each : List.of(trusted, latest)) {
       bytes.putLong(each.nanos()).putLong(each.steadyNanos());
     }
     try {

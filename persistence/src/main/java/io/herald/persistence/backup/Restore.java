@@ -238,6 +238,7 @@ public final class Restore implements AutoCloseable {
         store.markEndMissing(id);
       }
     }
+    store.confirmClock(point.endedMillis());
     store.complete(point.name() + (archive == null ? "" : archive.fingerprint()), damage.keySet());
     return check.result(point);
   }

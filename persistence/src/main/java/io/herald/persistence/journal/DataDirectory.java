@@ -57,6 +57,7 @@ public final class DataDirectory implements AutoCloseable {
 
   static final String LOCK = "lock";
   static final String RESTORING = "restoring";
+  static final String CLOCK = "clock";
   public static final String FORMAT_FILE = "format";
   public static final String NSQD_IMPORT = "nsqd-import";
   public static final String PROMOTING = "promoting";
@@ -74,7 +75,7 @@ public final class DataDirectory implements AutoCloseable {
           "archive-owner.tmp",
           "clean",
           "clean.tmp",
-          "clock",
+          CLOCK,
           "cluster-address",
           "cluster-members",
           "cluster-members.tmp",

@@ -1,5 +1,6 @@
 package io.herald.persistence.journal;
 
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.common.format.DataFormat;
@@ -296,10 +297,15 @@ public final class RestoredStore implements AutoCloseable {
     DISK.syncDirectory(data.path());
   }
 
+  /** Lets the node trust its clock at once, if it agrees with this time of the original site. */
+  public void confirmClock(long originalMillis) {
+    NodeClock.saveIfConfirmedBy(originalMillis, data.path().resolve(DataDirectory.CLOCK));
+  }
+
   /** Deletes all that the restore has written. */
   public void erase() throws IOException {
     data.erase();
-    for (String name : List.of(RestoreMark.FILE, RestoreMark.FILE + ".tmp", "clean.tmp")) {
+    for (String name : List.of(RestoreMark.FILE, RestoreMark.FILE + ".tmp", "clean.tmp", DataDirectory.CLOCK)) {
       Files.deleteIfExists(data.path().resolve(name));
     }
     // Delete these files last and in this order, so that a crash leaves the directory either

@@ -411,6 +411,7 @@ class FollowerTest {
         Optional.ofNullable(at).map(point -> Instant.ofEpochMilli(point.endedMillis()));
     var standby = new Standby(destination, directory.resolve(name), null, null);
     assertThat(standby.promote(time, Progress.NONE).damage()).isEmpty();
+    assertThat(directory.resolve(name).resolve("clock")).as("the TTL applies at once").exists();
     return BackedUpStore.contents(directory.resolve(name));
   }
 
