@@ -305,7 +305,8 @@ public final class RestoredStore implements AutoCloseable {
   /** Deletes all that the restore has written. */
   public void erase() throws IOException {
     data.erase();
-    for (String name : List.of(RestoreMark.FILE, RestoreMark.FILE + ".tmp", "clean.tmp", DataDirectory.CLOCK)) {
+    for (String name :
+        List.of(RestoreMark.FILE, RestoreMark.FILE + ".tmp", "clean.tmp", DataDirectory.CLOCK)) {
       Files.deleteIfExists(data.path().resolve(name));
     }
     // Delete these files last and in this order, so that a crash leaves the directory either
