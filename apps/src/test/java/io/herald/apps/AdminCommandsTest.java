@@ -410,6 +410,7 @@ class AdminCommandsTest {
         "redrive t c --field=level=error,warn|is ambiguous",
         "dead-letters t c --field=level==error|is ambiguous",
         "publish t --delimiter=ab|must be a single byte",
+        "channel config t c order-by=json:a,b|order-by: 'a,b' must name one field",
         "topic pause|TOPIC",
         "publish t x --header tenant|--header tenant: must be NAME=VALUE",
         "topic rename t|unknown command or option",

@@ -6,6 +6,7 @@ import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
+import io.herald.common.text.JsonPath;
 import io.herald.http.response.ResponseBodies.Config;
 import java.io.PrintStream;
 import java.util.List;
@@ -81,8 +82,25 @@ final class ConfigTable {
         throw new ParameterException(
             spec.commandLine(), change + ": must be NAME=VALUE, or NAME= to reset it");
       }
-      changing = changing.with(change.substring(0, equals), change.substring(equals + 1));
+      String name = change.substring(0, equals);
+      String value = change.substring(equals + 1);
+      try {
+        checkPath(name, value);
+      } catch (IllegalArgumentException wrong) {
+        throw new ParameterException(spec.commandLine(), name + ": " + wrong.getMessage(), wrong);
+      }
+      changing = changing.with(name, value);
     }
     return changing;
+  }
+
+  /**
+   * Throws IllegalArgumentException for an ordering key such as {@code json:tenant,id}. A node
+   * takes it as one name, because a restored channel may have any.
+   */
+  static void checkPath(String setting, String value) {
+    if (setting.matches("order[-_]by") && value.matches("json:.+")) {
+      var unused = JsonPath.parse(value.substring("json:".length()));
+    }
   }
 }

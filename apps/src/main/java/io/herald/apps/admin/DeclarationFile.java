@@ -116,6 +116,11 @@ final class DeclarationFile {
       return array;
     }
     String text = ((ScalarNode) node).getValue();
+    try {
+      ConfigTable.checkPath(key, text);
+    } catch (IllegalArgumentException wrong) {
+      throw problem(node, wrong.getMessage());
+    }
     if (node.getTag().equals(Tag.BOOL) && isSwitch(key)) {
       return JSON.booleanNode(text.matches("(?i)true|yes|on"));
     }
