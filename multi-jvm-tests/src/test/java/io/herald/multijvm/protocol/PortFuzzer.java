@@ -77,6 +77,7 @@ public final class PortFuzzer {
                 "syslog",
                 "--udp=" + listen,
                 "--tcp=" + listen,
+                "--rejects=/dev/null",
                 "to",
                 "topic",
                 "log",
