@@ -94,7 +94,7 @@ final class FollowedFiles implements AutoCloseable {
       if (!patterns.isExcluded(file.log())) {
         String name = file.log().getFileName().toString();
         boolean isNumbered = RotatedName.unnumbered(path.getFileName().toString()).equals(name);
-        FollowedLog log = log(isNumbered ? path.resolveSibling(name) : path);
+        FollowedLog log = log(isNumbered ? path.resolveSibling(file.log().getFileName()) : path);
         log.files().add(file);
         log.unsettle(lastScan);
       }
