@@ -50,6 +50,9 @@ public final class SyslogOutput extends BlockingOutput {
   /** Every server accepts messages of this size (RFC 3164, section 4.1). */
   private static final int SAFE_BYTES = 1_024;
 
+  /** So few that even a slow server reads them while {@link SyslogStream#tryOut} watches. */
+  private static final int TRIAL_MESSAGES = 64;
+
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
   private static final String UNKNOWN = "-";
 
@@ -291,28 +294,38 @@ public final class SyslogOutput extends BlockingOutput {
 
   /** Returns the messages that turn out to be too long for the server. */
   private List<Failure> sendFrames(List<Message> messages) throws IOException {
-    int longest = messages.stream().mapToInt(each -> each.bytes().length).max().orElse(0);
-    if (longest <= acceptedBytes) {
-      send(messages);
-      return List.of();
-    }
-    if (stream.tryOut(frames(messages))) {
-      acceptedBytes = longest;
-      return List.of();
-    }
     List<Failure> failures = new ArrayList<>();
     int from = 0;
     for (int i = 0; i < messages.size(); i++) {
-      if (messages.get(i).bytes().length > acceptedBytes) {
+      if (i >= from && messages.get(i).bytes().length > acceptedBytes) {
         send(messages.subList(from, i));
-        if (messages.get(i).bytes().length < refusedBytes) {
-          sendAlone(messages.get(i));
-        }
-        tooLong(messages.get(i)).ifPresent(failures::add);
-        from = i + 1;
+        from = Math.min(messages.size(), i + TRIAL_MESSAGES);
+        failures.addAll(tryOut(messages.subList(i, from)));
       }
     }
     send(messages.subList(from, messages.size()));
+    return failures;
+  }
+
+  /** Sends messages whose length the server has yet to accept. Returns those that it refuses. */
+  private List<Failure> tryOut(List<Message> messages) throws IOException {
+    int longest = messages.stream().mapToInt(each -> each.bytes().length).max().orElseThrow();
+    if (longest < refusedBytes) {
+      stream.drain();
+      if (stream.tryOut(frames(messages))) {
+        acceptedBytes = longest;
+        return List.of();
+      }
+    }
+    List<Failure> failures = new ArrayList<>();
+    for (Message message : messages) {
+      if (message.bytes().length <= acceptedBytes) {
+        send(List.of(message));
+      } else if (message.bytes().length < refusedBytes) {
+        sendAlone(message);
+      }
+      tooLong(message).ifPresent(failures::add);
+    }
     return failures;
   }
 
@@ -325,6 +338,7 @@ public final class SyslogOutput extends BlockingOutput {
   /** Learns whether the server accepts this length. One closed connection may be a coincidence. */
   private void sendAlone(Message message) throws IOException {
     for (int tries = 0; tries < 2; tries++) {
+      stream.drain();
       stream.awaitStable();
       if (stream.tryOut(frames(List.of(message)))) {
         acceptedBytes = message.bytes().length;

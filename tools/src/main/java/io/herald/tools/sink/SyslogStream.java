@@ -85,6 +85,18 @@ final class SyslogStream {
     }
   }
 
+  /**
+   * Returns when the server has read everything, or has had {@code --resend} for that. Behind a
+   * backlog, it would refuse a frame only after {@link #tryOut} has returned.
+   */
+  void drain() throws IOException {
+    dropIfClosed();
+    if (!kept.isEmpty()) {
+      awaitStable();
+      finish(Math.max(CONNECT_MILLIS, TimeUnit.NANOSECONDS.toMillis(resendNanos)));
+    }
+  }
+
   /** Returns when there is a connection that has passed its probation. */
   void awaitStable() throws IOException {
     send(NOTHING);
@@ -224,7 +236,7 @@ final class SyslogStream {
     for (int left = LAST_TRIES; connection != null || !kept.isEmpty(); left--) {
       try {
         awaitStable();
-        finish();
+        finish(CONNECT_MILLIS);
       } catch (IOException e) {
         if (left == 0) {
           throw new IOException("the last messages may not have arrived: " + e.getMessage(), e);
@@ -233,9 +245,9 @@ final class SyslogStream {
     }
   }
 
-  private void finish() throws IOException {
+  private void finish(long waitMillis) throws IOException {
     try (Socket last = connection) {
-      last.setSoTimeout(CONNECT_MILLIS);
+      last.setSoTimeout((int) Math.min(Integer.MAX_VALUE, waitMillis));
       last.shutdownOutput();
       last.getInputStream().read(); // the server closes its side when it has read everything
     } catch (SocketTimeoutException e) {
@@ -244,6 +256,8 @@ final class SyslogStream {
       throw drop(e);
     }
     connection = null;
+    isStable = false;
     kept.clear();
+    keptBytes = 0;
   }
 }

@@ -17,6 +17,7 @@ import java.net.InetAddress;
 import java.net.PortUnreachableException;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Instant;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
@@ -37,6 +38,8 @@ class SyslogOutputTest {
     private final Queue<String> received = new ConcurrentLinkedQueue<>();
     private final ServerSocket socket;
     private int breaks;
+    private volatile int lengthMax = Integer.MAX_VALUE; // a longer frame closes the connection
+    private volatile Instant readsFrom = Instant.EPOCH;
 
     Server(ServerSocket socket, int breaks) {
       this.socket = socket;
@@ -49,6 +52,7 @@ class SyslogOutputTest {
     private void accept() {
       while (!socket.isClosed()) {
         try (Socket client = socket.accept()) {
+          Await.until("it reads", Instant::now, readsFrom::isBefore);
           boolean isBroken = breaks-- > 0;
           read(
               new DataInputStream(client.getInputStream()), isBroken ? MESSAGES / 4 : MESSAGES * 9);
@@ -62,7 +66,7 @@ class SyslogOutputTest {
     private void read(DataInputStream in, int count) throws IOException {
       for (int i = 0; i < count; i++) {
         int length = length(in);
-        if (length < 0) {
+        if (length < 0 || length > lengthMax) {
           return;
         }
         received.add(new String(in.readNBytes(length), UTF_8));
@@ -100,6 +104,21 @@ class SyslogOutputTest {
       assertThat(server.received.stream().map(SyslogOutputTest::body).collect(Collectors.toSet()))
           .isEqualTo(
               IntStream.range(0, MESSAGES).mapToObj(i -> "line " + i).collect(Collectors.toSet()));
+    }
+  }
+
+  @Test
+  @Tag("long")
+  void aLongMessageBehindABacklogCostsNoNeighbor() throws Exception {
+    try (Server server = new Server(local(), 0)) {
+      server.lengthMax = 2_048;
+      server.readsFrom = Instant.now().plusSeconds(4);
+      SyslogOutput output = NumberedInput.with(new SyslogOutput(), "--tcp=" + server.address());
+
+      var input = new NumberedInput(200, i -> i == 100 ? "x".repeat(3_000) : "line " + i);
+
+      assertThat(input.moveTo(output)).hasSize(1);
+      assertThat(server.received.stream().map(SyslogOutputTest::body).distinct()).hasSize(199);
     }
   }
 
