@@ -26,6 +26,8 @@ final class RotatedName {
   private static final String DAY_FIRST = "\\d\\d[-._]\\d\\d[-._]20\\d\\d";
   private static final String MONTH = "20\\d\\d[-._]?(?:0[1-9]|1[0-2])";
   private static final String DAY = MONTH + "[-._]?[0-3]\\d";
+  private static final String NAMED_MONTH =
+      "(?:\\d\\d-?)?(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)-?(?:\\d\\d-?)?20\\d\\d";
   private static final String EXTENSION = "\\.[A-Za-z]{1,9}$";
 
   /** The time and counters after a date. */
@@ -34,16 +36,17 @@ final class RotatedName {
   /** A number after a dot, or a suffix that starts with a date. */
   private static final Pattern ENDING =
       Pattern.compile(
-          "(?:\\.\\d++|[-_](?:\\d{4}[-._]?\\d\\d[\\dT:]*+|%s))(?:[._-]\\d[\\dT:]*+)*+Z?$"
-              .formatted(DAY_FIRST));
+          ("(?:[._-]%s|\\.\\d++|\\.~\\d++~|[-_](?:\\d{4}[-._]?\\d\\d[\\dT:]*+|%s))"
+                  + "(?:[._+-]\\d[\\dT:]*+)*+Z?$")
+              .formatted(NAMED_MONTH, DAY_FIRST));
 
   /** The digits of a date also occur in container IDs, so each form requires its context. */
   private static final Pattern DATE_WITHIN =
       Pattern.compile(
           String.join(
               "|",
-              "[._-](?:\\d{4}[-.]?\\d\\d[-.]?\\d\\d|%s)%s(?=%s)"
-                  .formatted(DAY_FIRST, REST, EXTENSION),
+              "(?:__|[._-])(?:\\d{4}[-.]?\\d\\d[-.]?\\d\\d|%s|%s)%s(?:-size|-time)?(?=%s)"
+                  .formatted(DAY_FIRST, NAMED_MONTH, REST, EXTENSION),
               "(?:[._-]|(?=20)(?<=^\\D{0,99}))(?:%s|%s(?!\\d))%s(?=%s)"
                   .formatted(DAY, MONTH, REST, EXTENSION),
               "[._-]%s%s(?=[._-])".formatted(DAY, REST),

@@ -10,6 +10,12 @@ class RotatedNameTest {
   @ParameterizedTest(name = "{0}: {1}")
   @CsvSource({
     "logrotate, app.log.2.gz, app.log, app",
+    "date -Iseconds, app.log.2026-12-19T15:01:00+01:00, app.log, app",
+    "cronolog, app.log.19Dec2026, app.log, app",
+    "cronolog, app-19-Dec-2026.log, app.log, app",
+    "mv --backup, app.log.~1~, app.log, app",
+    "Caddy, app-2026-12-19T15-01-05.000-size.log.gz, app.log, app",
+    "pm2, app__2026-12-19_15-01-00.log, app.log, app",
     "logrotate, app.log-20261219, app.log, app",
     "logrotate, app.log-20261219-1797638400.gz, app.log, app",
     "logrotate, app.log-19-12-2026, app.log, app",
