@@ -30,6 +30,7 @@ import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -360,6 +361,9 @@ class AdminCommandsTest {
           .hasSize(3)
           .isEqualTo(ids);
       assertThat(lines("tail", "lines", "-n", "3")).containsExactly("a", "b", "c");
+      System.setIn(new ByteArrayInputStream("a\nb\n".getBytes(StandardCharsets.UTF_16)));
+      out.reset();
+      aUsageErrorPrintsOneLineAndExitsWith2("publish lines", "standard input is UTF-16");
     } finally {
       System.setIn(before);
     }
@@ -417,6 +421,7 @@ class AdminCommandsTest {
         "topic list --tokne=a|unknown option '--tokne=a': did you mean --token?",
         "publish t x --delay=soon|'--delay': must be a duration such as 500ms",
         "topic list --server=ftp://a|--server=ftp://a: must be an http:// or https:// URL",
+        "restore b --data-path=~/data|the shell has not expanded the ~",
         "topic list --token=a --token-file=b|mutually exclusive",
         "topic list --token-file=/does/not/exist|--token-file: /does/not/exist does not exist",
         "topic list --tls-cert=c|--tls-cert and --tls-key must be given together",

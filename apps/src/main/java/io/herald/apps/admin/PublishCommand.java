@@ -4,6 +4,7 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.herald.common.text.TextFile;
 import io.herald.apps.api.HttpOptions;
 import io.herald.apps.api.NodeClient;
 import io.herald.apps.api.NodeException;
@@ -182,7 +183,11 @@ public final class PublishCommand implements Callable<Integer> {
 
   private void add(ByteArrayOutputStream line) {
     if (line.size() > 0) {
-      lines.add(line.toByteArray());
+      byte[] bytes = line.toByteArray();
+      node.require(
+          published > 0 || !lines.isEmpty() || delimiter != '\n' || TextFile.encoding(bytes).charset().equals(UTF_8),
+          "standard input is UTF-16; convert it with: herald pipe from stdin to topic");
+      lines.add(bytes);
       linesBytes += Integer.BYTES + line.size();
       line.reset();
       node.require(

@@ -8,10 +8,11 @@ import java.util.regex.Pattern;
  * @param value the text that the field must have; null if it only has to exist
  */
 public record FieldCondition(JsonPath path, String value) {
-  /** The rest of == or =~, quotes or spaces around the value, a list, or a second condition. */
+  /** The rest of == or =~, quotes or spaces around the value, a list, a wildcard or a second condition. */
   private static final Pattern SYNTAX =
       Pattern.compile(
-          "(?s)[=~<>\\h].*|['\"‘“].*['\"’”]|[\\w.-]++(?:[,|][\\w.-]++)++|[^=]*, ?[\\w.-]++!?=.*");
+          "(?s)[=~<>\\h].*|['\"‘“].*['\"’”]|[\\w.-]++(?:[,|][\\w.-]++)++|[\\w.-]++\\*"
+              + "|[^=]*(?:,|&&|\\|\\|| (?i:and|or) ) ?[\\w.-]++!?=.*");
 
   /**
    * Parses a condition. After a JSON Pointer, every value is taken literally.

@@ -29,7 +29,7 @@ class FieldConditionTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "level!=info", "level==error", "status>=500", "status<500", "level=~err", "level~=err",
+        "level=error&&n=2", "level=error AND n=2", "level=err*", "level!=info", "level==error", "status>=500", "status<500", "level=~err", "level~=err",
         "level = error", "level= error", "level:error", "level error", "!level", "a,b",
         "level=error,warn", "level=error|warn", "level=error,site=a", "level=\"error\"", "pass*"
       })

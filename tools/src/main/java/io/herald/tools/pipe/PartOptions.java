@@ -8,6 +8,7 @@ import io.herald.common.text.GoDuration;
 import io.herald.common.text.JsonPath;
 import io.herald.common.text.RegexSet;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -54,12 +55,21 @@ public final class PartOptions {
     return line.registerConverter(Duration.class, explained(GoDuration::parse))
         .registerConverter(
             Pattern.class, explained(text -> new RegexSet(RegexSet.FROM_OPERATOR).compile(text)))
+        .registerConverter(Path.class, explained(PartOptions::path))
         .registerConverter(HostPort.class, HostPort::parse)
         .registerConverter(JsonPath.class, explained(JsonPath::parse))
         .registerConverter(FieldCondition.class, explained(FieldCondition::parse))
         .registerConverter(TopicPattern.class, TopicPattern::new)
         .setExpandAtFiles(false)
         .setCaseInsensitiveEnumValuesAllowed(true);
+  }
+
+  /** A shell does not expand the tilde in {@code --name=~/x}, which would create a directory ~. */
+  public static Path path(String text) {
+    require(
+        !text.equals("~") && !text.startsWith("~/"),
+        "the shell has not expanded the ~ in " + text + "; write $HOME instead");
+    return Path.of(text);
   }
 
   private static void addSizeUnits(CommandLine line) {

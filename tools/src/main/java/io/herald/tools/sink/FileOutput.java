@@ -7,6 +7,7 @@ import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.common.file.LockedFile;
 import io.herald.common.file.PrivateFiles;
+import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
@@ -140,6 +141,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
 
   @Override
   public void check() {
+    PartOptions.path(outputDirectory);
+    PartOptions.path(workDirectory);
     require(gzipLevel >= 1 && gzipLevel <= 9, "invalid --gzip-level value, should be 1-9");
     require(!syncInterval.isZero(), "--sync-interval should be positive");
     require(

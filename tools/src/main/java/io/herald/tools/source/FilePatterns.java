@@ -46,6 +46,9 @@ final class FilePatterns {
   FilePatterns(List<String> patterns, List<String> excludes, List<Path> own) {
     globs = patterns.stream().map(Glob::new).toList();
     for (String exclude : excludes) {
+      PartOptions.require(
+          !exclude.matches("[^{\\[]*,.*"),
+          "--exclude=" + exclude + " is one pattern: repeat the option, or write [,] for a comma");
       boolean isAnywhere = !exclude.contains("/") || exclude.startsWith("**/");
       excluded.add(matcher(isAnywhere ? ANY_DIRECTORIES + exclude : absolute(Path.of(exclude))));
     }

@@ -41,6 +41,12 @@ class FileOutputTest {
   }
 
   @Test
+  void aTildeThatTheShellHasLeftIsNoDirectory() {
+    assertThatThrownBy(NumberedInput.with(new FileOutput(), "--output-dir=~/logs")::check)
+        .hasMessageContaining("write $HOME");
+  }
+
+  @Test
   void aFileThatCannotBeCompletedDoesNotBlockTheOthers() throws Exception {
     Path complete = directory.resolve("complete");
     FileOutput output =

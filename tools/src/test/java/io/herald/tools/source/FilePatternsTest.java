@@ -59,6 +59,13 @@ class FilePatternsTest {
     assertThat(problems).isEmpty();
   }
 
+  @Test
+  void aListOfExclusionsIsNotTakenForOneName() throws IOException {
+    assertThatThrownBy(() -> find("**/*.log", "top.log,mid.log"))
+        .hasMessageContaining("repeat the option");
+    assertThat(find("**/*.log", "{top,mid}.log")).containsExactly("deep.log");
+  }
+
   @ParameterizedTest
   @CsvSource({"*.txt", "missing/*.log", "missing.log", "a"})
   void aPatternThatMatchesNothingIsReported(String pattern) throws IOException {
