@@ -160,7 +160,7 @@ public final class Confirmation {
   }
 
   static final class Consent {
-    @Option(names = "--yes", description = "Skip the confirmation; required without a terminal.")
+    @Option(names = "--yes", description = "Skip the confirmation. Without a terminal, destructive changes need it.")
     private boolean given;
 
     boolean isGiven() {
