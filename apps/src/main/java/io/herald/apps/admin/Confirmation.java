@@ -160,7 +160,9 @@ public final class Confirmation {
   }
 
   static final class Consent {
-    @Option(names = "--yes", description = "Skip the confirmation. Without a terminal, destructive changes need it.")
+    @Option(
+        names = "--yes",
+        description = "Skip the confirmation. Without a terminal, destructive changes need it.")
     private boolean given;
 
     boolean isGiven() {

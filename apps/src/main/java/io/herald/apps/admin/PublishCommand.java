@@ -4,13 +4,13 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
-import io.herald.common.text.TextFile;
 import io.herald.apps.api.HttpOptions;
 import io.herald.apps.api.NodeClient;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
+import io.herald.common.text.TextFile;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
 import io.herald.tools.pipe.PartOptions;
@@ -185,7 +185,10 @@ public final class PublishCommand implements Callable<Integer> {
     if (line.size() > 0) {
       byte[] bytes = line.toByteArray();
       node.require(
-          published > 0 || !lines.isEmpty() || delimiter != '\n' || TextFile.encoding(bytes).charset().equals(UTF_8),
+          published > 0
+              || !lines.isEmpty()
+              || delimiter != '\n'
+              || TextFile.encoding(bytes).charset().equals(UTF_8),
           "standard input is UTF-16; convert it with: herald pipe from stdin to topic");
       lines.add(bytes);
       linesBytes += Integer.BYTES + line.size();

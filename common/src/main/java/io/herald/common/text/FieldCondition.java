@@ -8,7 +8,10 @@ import java.util.regex.Pattern;
  * @param value the text that the field must have; null if it only has to exist
  */
 public record FieldCondition(JsonPath path, String value) {
-  /** The rest of == or =~, quotes or spaces around the value, a list, a wildcard or a second condition. */
+  /**
+   * The rest of == or =~, quotes or spaces around the value, a list, a wildcard or a second
+   * condition.
+   */
   private static final Pattern SYNTAX =
       Pattern.compile(
           "(?s)[=~<>\\h].*|['\"‘“].*['\"’”]|[\\w.-]++(?:[,|][\\w.-]++)++|[\\w.-]++\\*"

@@ -29,9 +29,26 @@ class FieldConditionTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "level=error&&n=2", "level=error AND n=2", "level=err*", "level!=info", "level==error", "status>=500", "status<500", "level=~err", "level~=err",
-        "level = error", "level= error", "level:error", "level error", "!level", "a,b",
-        "level=error,warn", "level=error|warn", "level=error,site=a", "level=\"error\"", "pass*"
+        "level=error&&n=2",
+        "level=error AND n=2",
+        "level=err*",
+        "level!=info",
+        "level==error",
+        "status>=500",
+        "status<500",
+        "level=~err",
+        "level~=err",
+        "level = error",
+        "level= error",
+        "level:error",
+        "level error",
+        "!level",
+        "a,b",
+        "level=error,warn",
+        "level=error|warn",
+        "level=error,site=a",
+        "level=\"error\"",
+        "pass*"
       })
   void operatorsAndListsAreRejectedWithTheWayToMeanThemLiterally(String text) {
     assertThatIllegalArgumentException()

@@ -29,9 +29,10 @@ public enum Fault {
   EITHER,
 
   /**
-   * Unknown: the destination closed the connection or did not respond. That is usually an outage,
-   * but some receivers enforce their size limit in this way. The pipe keeps the message, which uses
-   * none of its attempts. It is rejected if it keeps failing while others are accepted.
+   * Unknown: the destination closed the connection, did not respond or forbade the request. That is
+   * usually an outage, but some receivers enforce a size limit or a content filter in this way. The
+   * pipe keeps the message, which uses none of its attempts. It is rejected if it keeps failing
+   * while others are accepted.
    */
   UNANSWERED,
 

@@ -22,6 +22,8 @@ final class HttpFaults {
     boolean isMessageInUrl = response.method.equals("GET");
     return switch (response.status) {
       case 400 -> isDenial(response) ? Fault.DESTINATION : Fault.SUSPECT;
+        // A firewall may forbid a single message because of its content.
+      case 403 -> isDenial(response) ? Fault.DESTINATION : Fault.UNANSWERED;
       case 413, 422 -> Fault.MESSAGE;
       case 414 -> isMessageInUrl ? Fault.MESSAGE : Fault.DESTINATION;
       case 404 -> isMessageInUrl ? Fault.EITHER : Fault.DESTINATION;

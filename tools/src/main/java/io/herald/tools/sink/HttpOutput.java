@@ -300,20 +300,19 @@ public final class HttpOutput implements Output {
   private CompletionStage<Optional<Failure>> exchange(Target target, Item item) {
     WebRequest request = request(target.address(), item);
     long start = System.nanoTime();
-    return sender
-        .send(target, request)
-        .thenCompose(
-            response -> {
-              times.get(target.address()).add(start);
-              if (gets.isEmpty() ? response.status / 100 == 2 : response.status == OK) {
-                return CompletableFuture.completedStage(Optional.empty());
-              }
-              return sender
-                  .isConfirmedBy(request, response)
-                  .thenApply(
-                      isStored ->
-                          isStored ? Optional.empty() : Optional.of(failure(item, response)));
-            });
+    CompletionStage<WebResponse> sent =
+        mode == Mode.MULTICAST ? sender.sendCopy(target, request) : sender.send(target, request);
+    return sent.thenCompose(
+        response -> {
+          times.get(target.address()).add(start);
+          if (gets.isEmpty() ? response.status / 100 == 2 : response.status == OK) {
+            return CompletableFuture.completedStage(Optional.empty());
+          }
+          return sender
+              .isConfirmedBy(request, response)
+              .thenApply(
+                  isStored -> isStored ? Optional.empty() : Optional.of(failure(item, response)));
+        });
   }
 
   private WebRequest request(String address, Item item) {

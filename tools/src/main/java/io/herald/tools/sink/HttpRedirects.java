@@ -154,7 +154,9 @@ final class HttpRedirects {
   }
 
   private static boolean mayBeLogin(WebResponse page, boolean isOwn) {
-    if (page.status == 401 || page.status == 403 || page.status == 407) {
+    // An API's token may allow only writing.
+    boolean isForbidden = page.status == 403 && (!isOwn || HttpFaults.isWebPage(page));
+    if (page.status == 401 || page.status == 407 || isForbidden) {
       return true;
     }
     return HttpFaults.isWebPage(page)

@@ -68,6 +68,25 @@ final class HttpSender {
    *     fails with an exception that tells the pipe how to retry
    */
   CompletionStage<WebResponse> send(Target target, WebRequest request) {
+    return sendCopy(target, request).thenCompose(response -> compared(target, response));
+  }
+
+  /** What one target accepts is no evidence against the messages that a broken one refuses. */
+  private CompletionStage<WebResponse> compared(Target target, WebResponse response) {
+    if (response.status / 100 == 2) {
+      targets.accepted(target);
+    } else if (HttpFaults.of(response) == Fault.SUSPECT && targets.refusedAlone(target)) {
+      targets.failed(target, System.nanoTime());
+      return CompletableFuture.failedStage(
+          new IOException(
+              "%s: got status code %d, while another URL accepts messages"
+                  .formatted(HttpUrl.shown(target.address()), response.status)));
+    }
+    return CompletableFuture.completedStage(response);
+  }
+
+  /** Like {@link #send}, for a message that every target gets. */
+  CompletionStage<WebResponse> sendCopy(Target target, WebRequest request) {
     if (targets.isThrottled(target, System.nanoTime())) {
       return later(HttpUrl.shown(target.address()) + ": waiting as its Retry-After header asks");
     }

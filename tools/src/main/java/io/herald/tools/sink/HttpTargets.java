@@ -1,6 +1,5 @@
 package io.herald.tools.sink;
 
-
 import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.List;
@@ -32,6 +31,8 @@ final class HttpTargets {
   static final class Target {
     private final String address;
     private boolean isResting;
+    private boolean hasJustAccepted;
+    private boolean hasJustRefused;
     private int retries;
     private long restsUntil;
     private long throttledAt;
@@ -112,6 +113,19 @@ final class HttpTargets {
     return target.throttleNanos == 0
         ? 0
         : Math.max(0, target.throttleNanos - (now - target.throttledAt));
+  }
+
+  synchronized void accepted(Target target) {
+    target.hasJustAccepted = true;
+    target.hasJustRefused = false;
+  }
+
+  /** Records a bad request. Returns whether the target keeps refusing while another accepts. */
+  synchronized boolean refusedAlone(Target target) {
+    boolean isRepeated = target.hasJustRefused;
+    target.hasJustAccepted = false;
+    target.hasJustRefused = true;
+    return isRepeated && targets.stream().anyMatch(other -> other.hasJustAccepted);
   }
 
   synchronized void succeeded(Target target, long nanos) {

@@ -158,7 +158,7 @@ class HttpOutputTest {
     "400, Client sent an HTTP request to an HTTPS server., SUSPECT",
     "400, cannot parse: user unauthorized, SUSPECT",
     "401, no, DESTINATION",
-    "403, no, DESTINATION",
+    "403, no, UNANSWERED",
     "404, no, DESTINATION",
     "413, no, MESSAGE",
     "415, no, DESTINATION",

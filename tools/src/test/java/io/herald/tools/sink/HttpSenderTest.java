@@ -121,6 +121,20 @@ class HttpSenderTest {
   }
 
   @Test
+  void anAddressThatRefusesEverythingGetsNoMessageRejected() throws Exception {
+    serve("/broken", 400, "");
+    serve("/fine", 200, "");
+    var output =
+        NumberedInput.with(
+            new HttpOutput("test"),
+            "--post=" + base + "/broken",
+            "--post=" + base + "/fine",
+            "--mode=round-robin");
+
+    assertThat(new NumberedInput(200, i -> "line " + i).moveTo(output)).isEmpty();
+  }
+
+  @Test
   void onlyTheAddressThatAskedForAPauseGetsOne() throws Exception {
     serve("/busy", 429, "", "Retry-After", "600");
     serve("/free", 200, "");
@@ -173,6 +187,8 @@ class HttpSenderTest {
     "303, /result, 200, <html><form><input type=password>, false",
     "303, /result, 200, <html><title>Please sign in</title>, false",
     "303, /result, 401, who, false",
+    "303, /result, 403, write-only token, true",
+    "303, /result, 403, <html>Forbidden, false",
     "303, /users/sign_in, 200, {}, false",
     "302, /orders/1, 200, {}, true",
     "302, /orders/2, 405, use POST, false",
