@@ -1,6 +1,5 @@
 package io.herald.tools.sink;
 
-
 import io.opentelemetry.proto.collector.logs.v1.ExportLogsServiceRequest;
 import java.io.IOException;
 import org.junit.jupiter.api.Tag;
