@@ -265,6 +265,7 @@ public final class FilesInput implements Input {
     if (left > 0) {
       LOG.warn("{} lines were not stored; the next start will read them again", left);
     }
+    files.saveLastLines();
     save();
     files.close();
   }

@@ -84,6 +84,8 @@ final class FollowedFile {
   private boolean isFresh; // it may change again without a new modification time
   private Instant changedAt;
   private boolean isQuiet; // it has been unchanged for lastLineWait
+  private Instant scannedAt;
+  private long supersededAt = Long.MAX_VALUE; // its length when a later file first had text
   private boolean isWaitLogged;
   private boolean isScanned; // whether a scan has run since the last read
   private boolean mayHaveNews = true;
@@ -289,6 +291,7 @@ final class FollowedFile {
     }
     wasSeen = true;
     isScanned = true;
+    scannedAt = now;
     examined = found.attributes();
     size = FileText.isCompressed(found.path()) ? 0 : found.size();
   }
@@ -343,6 +346,39 @@ final class FollowedFile {
 
   void precedes(FollowedFile retry) {
     successor = retry;
+    isBehind |= endsBeforeNextFile();
+  }
+
+  /** Whether a later file of the log has text. */
+  private boolean isSuperseded() {
+    for (FollowedFile later = successor; later != null; later = later.successor) {
+      if (!later.isGone && (later.size > 0 || FileText.isCompressed(later.path))) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Whether later files must wait for a last line without a line ending. They do not if this file
+   * has grown beside them, because a program that still writes to it could block them forever.
+   */
+  private boolean endsBeforeNextFile() {
+    return successor != null
+        && (!successor.isGone || isSuperseded())
+        && isOpen()
+        && endsInLine()
+        && recentEnd <= supersededAt;
+  }
+
+  /** Whether a last line without a line ending delays the text of a later file. */
+  boolean delaysNextFile() {
+    return endsBeforeNextFile() && isSuperseded();
+  }
+
+  private boolean endsInLine() {
+    boolean isPreallocated = recentEnd - textEnd >= encoding.unit();
+    return hasUnfinishedLine() && !isPreallocated;
   }
 
   /**
@@ -361,7 +397,8 @@ final class FollowedFile {
     return Math.max(0, size - readTo);
   }
 
-  void miss() {
+  void miss(Instant now) {
+    scannedAt = now;
     isBehind |= misses == 0; // it may have grown before it was deleted
     misses++;
   }
@@ -589,7 +626,7 @@ final class FollowedFile {
       endOfFile(items);
     }
     readTo = reader.readTo();
-    isBehind = count > 0 || hasUnfinishedRecord();
+    isBehind = count > 0 || hasUnfinishedRecord() || endsBeforeNextFile();
     return count > 0 || (wasBehind && !isBehind);
   }
 
@@ -604,13 +641,18 @@ final class FollowedFile {
 
   private void endOfFile(List<Item> items) throws IOException {
     boolean mayBeSplit = container != null && join(items);
-    boolean isPreallocated = recentEnd - textEnd >= encoding.unit();
-    boolean endsInLine = hasUnfinishedLine() && !isPreallocated;
+    boolean endsInLine = endsInLine();
+    if (supersededAt == Long.MAX_VALUE && isSuperseded()) {
+      supersededAt = recentEnd;
+    }
+    boolean isLeft = delaysNextFile() && !scannedAt.isBefore(changedAt.plus(ExistingFile.TICK));
     if (channel == null) {
       finish(items);
       isComplete = true;
       gzipTrailer = openedTrailer;
-    } else if (endsInLine && isQuiet && recentEnd <= size) {
+    } else if (isLeft && isMissing()) {
+      reader.end(new Messages(items)); // it stays open, because it cannot be opened again
+    } else if (endsInLine && (isQuiet || isLeft) && recentEnd <= size) {
       finish(items);
     } else if (isIdle(target.records().timeout())) {
       if (!mayBeSplit || isMissing() || (isScanned && isQuiet)) { // a scan may find the next file
@@ -682,6 +724,20 @@ final class FollowedFile {
     close();
   }
 
+  /** Rejects a last line that is still waiting, unless the next run can read it from this file. */
+  void saveLastLine() throws IOException {
+    if (channel == null || !endsInLine() || channel.size() > recentEnd) {
+      return;
+    }
+    ExistingFile there = ExistingFile.at(path);
+    boolean isDeleted = there == null || !there.key().equals(key);
+    if (isDeleted || !target.savesPositions()) {
+      reader.end(new Unsent());
+      readTo = reader.readTo();
+      isComplete = isDeleted;
+    }
+  }
+
   /** Closes the file because its text was replaced. Unread lines may be in a copy. */
   void stop() throws IOException {
     examined = null;
@@ -744,6 +800,22 @@ final class FollowedFile {
       crc.update(line);
       String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
       items.add(new Item(topic, lineId, LineIntake.now(), 1, "", headers(), line, receipt, false));
+    }
+
+    @Override
+    public void reject(long from, long next, Rejects.Content line, String reason) {
+      target.feed().countRejected();
+      pending(from, next, null).save(line, reason);
+    }
+  }
+
+  /** Saves messages as rejected lines, because the output may accept no more. */
+  private final class Unsent implements LineReader.Messages {
+    @Override
+    public void add(long from, long next, byte[] line) {
+      if (line != null) {
+        reject(from, next, out -> out.write(line), "the pipe stopped before the line had ended");
+      }
     }
 
     @Override

@@ -341,10 +341,23 @@ final class FollowedFiles implements AutoCloseable {
   }
 
   private void rest(FollowedFile file, List<Item> items) throws IOException {
-    if (file.isMissing()) {
+    if (file.delaysNextFile()) {
+      return;
+    } else if (file.isMissing()) {
       file.finish(items);
     } else if (!file.hasUnfinishedRecord() && (isCrowded || !file.hasUnfinishedLine())) {
       file.close(); // closing risks losing a partial line if the file is deleted
+    }
+  }
+
+  /** Saves the last lines without a line ending that the next run could not read again. */
+  void saveLastLines() {
+    for (FollowedLog log : logs.values()) {
+      for (FollowedFile file : log.files()) {
+        if (!target.savesPositions() || !log.hasCopyOf(file)) {
+          attempt(file.path(), file::saveLastLine);
+        }
+      }
     }
   }
 

@@ -164,6 +164,11 @@ final class FollowedLog {
     return !schemes.isEmpty() && schemes.contains(RotatedName.scheme(numbered));
   }
 
+  /** Whether reading will continue in a copy of this file. */
+  boolean hasCopyOf(FollowedFile file) {
+    return awaited.contains(file);
+  }
+
   boolean hasOpenFile() {
     for (FollowedFile file : files) {
       if (file.isOpen()) {
@@ -243,8 +248,8 @@ final class FollowedLog {
     Set<String> unknown = findCopies(scan, there, known);
     findNew(scan, there, known, unknown);
     sort(there);
-    files.stream().filter(file -> !there.containsKey(file.key())).forEach(this::miss);
-    for (int i = 0; i < files.size(); i++) {
+    files.stream().filter(file -> !there.containsKey(file.key())).forEach(file -> miss(file, scan));
+    for (int i = files.size() - 1; i >= 0; i--) {
       files.get(i).precedes(i + 1 < files.size() ? files.get(i + 1) : null);
     }
     FileTime changed = siblings.changed();
@@ -601,12 +606,12 @@ final class FollowedLog {
     return since.equals(Instant.MAX) || history.contains(FileVersion.of(found));
   }
 
-  private void miss(FollowedFile file) {
+  private void miss(FollowedFile file, Scan scan) {
     if (file.isGone()) {
       return;
     }
     isCalm = false;
-    file.miss();
+    file.miss(scan.now());
     if (file.isMissing() && !awaited.contains(file) && !file.isOpen() && file.isStored()) {
       if (file.mayBeLost()) {
         long unread = file.unreadBytes();

@@ -43,4 +43,25 @@ class FilesInputTest {
     assertThat(Files.readAllLines(directory.resolve("positions.rejects")))
         .containsExactly(tooLong, "bad");
   }
+
+  @Test
+  void aLastLineThatCannotBeReadAgainIsSavedWhenThePipeStops(@TempDir Path directory)
+      throws Exception {
+    Path deleted = Files.writeString(directory.resolve("deleted.log"), "one\ntwo");
+    Files.writeString(directory.resolve("kept.log"), "three\nfour");
+    FilesInput input = new FilesInput();
+    PartOptions.commandLine(input)
+        .parseArgs(
+            directory + "/*.log", "--positions=" + directory + "/positions", "--close-idle=1h");
+    Collected output = new Collected();
+    ActorSystem system = ActorSystem.create("files-test");
+    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+      output.await(2);
+      assertThat(pipe.stats().rejected()).isZero();
+      Files.delete(deleted);
+    } finally {
+      system.terminate();
+    }
+    assertThat(directory.resolve("positions.rejects")).hasContent("two\n");
+  }
 }

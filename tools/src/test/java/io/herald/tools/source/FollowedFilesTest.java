@@ -59,6 +59,7 @@ class FollowedFilesTest {
   @TempDir private Path elsewhere;
 
   private final List<IOException> losses = new ArrayList<>();
+  private Duration idle = Duration.ZERO;
   private Duration skipped = Duration.ZERO; // added to the clock
 
   private final List<Item> items = new ArrayList<>();
@@ -97,7 +98,7 @@ class FollowedFilesTest {
         target,
         new TopicPattern("{name}"),
         startsAtEnd,
-        Duration.ZERO,
+        idle,
         OPEN_MAX);
   }
 
@@ -1043,6 +1044,49 @@ class FollowedFilesTest {
     assertThat(lines(files)).as("its rest is not a separate line").containsExactly("failed");
     Files.writeString(log, "\r\nnext\n", charset, APPEND);
     assertThat(lines(files)).containsExactly("next");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"renamed", "compressed", "truncated", "deleted"})
+  void aLastLineWithoutANewlineComesBeforeTheNextFile(String how) throws IOException {
+    idle = LAST_LINE_WAIT;
+    FollowedFiles files = follow("app.log", false);
+    Path log = write("app.log", "one\ntwo");
+    assertThat(lines(files)).containsExactly("one");
+    switch (how) {
+      case "renamed" -> rotate("app.log.1");
+      case "compressed" -> rotate("app.log.1.gz");
+      case "truncated" -> Files.copy(log, directory.resolve("app.log.1"));
+      default -> Files.delete(log);
+    }
+    Files.writeString(log, "three\n");
+    List<String> found = new ArrayList<>(lines(files));
+    skipped = ExistingFile.TICK;
+    found.addAll(lines(files));
+    assertThat(found).containsExactly("two", "three");
+    assertThat(lines(restart(files, "app.log"))).isEmpty();
+  }
+
+  @Test
+  void aLineIsNotCutWhileAProgramStillWritesToTheRenamedFile() throws IOException {
+    FollowedFiles files = follow("app.log", false);
+    write("app.log", "one\ntw");
+    lines(files);
+    rotate("app.log.1");
+    write("app.log", "");
+    skipped = Duration.ofMinutes(1);
+    assertThat(lines(files)).isEmpty();
+    write("app.log.1", "o\n");
+    write("app.log", "three\n");
+    assertThat(lines(files)).containsExactly("two", "three");
+
+    write("app.log.1", "fi");
+    write("app.log", "four\n");
+    assertThat(lines(files)).containsExactly("four");
+    skipped = Duration.ofMinutes(2);
+    assertThat(lines(files)).isEmpty();
+    write("app.log.1", "ve\n");
+    assertThat(lines(files)).containsExactly("five");
   }
 
   @Test
