@@ -314,13 +314,35 @@ final class FollowedLog {
     if (same != null && file.isStill(same, scan.now())) {
       return same;
     }
-    ExistingFile copy = null;
+    List<ExistingFile> copies = new ArrayList<>();
     for (ExistingFile each : named) {
-      if ((copy == null || hasStem(each)) && isCopy(each, file)) {
-        copy = each;
+      if (isCopy(each, file)) {
+        if (hasStem(each)) {
+          return each;
+        }
+        copies.add(each);
       }
     }
-    return copy;
+    return copies.isEmpty() || areSeparateLogs(copies, named, scan) ? null : copies.get(0);
+  }
+
+  /**
+   * Whether numbered files merely begin with this log's text, such as a start banner. A rotation
+   * makes only one uncompressed copy, which is new, and leaves a file under the log's name.
+   */
+  private boolean areSeparateLogs(List<ExistingFile> copies, List<ExistingFile> named, Scan scan)
+      throws IOException {
+    List<ExistingFile> plain =
+        copies.stream().filter(each -> !FileText.isCompressed(each.path())).toList();
+    if (plain.size() != 1) {
+      return plain.size() > 1;
+    }
+    ExistingFile copy = plain.get(0);
+    FollowedLog owner = scan.owners().of(copy);
+    return named.stream().noneMatch(this::hasStem)
+        || (owner != null
+            && !equals(owner)
+            && owner.files.stream().anyMatch(file -> file.key().equals(copy.key())));
   }
 
   private void findName(Scan scan, Map<String, ExistingFile> there) {

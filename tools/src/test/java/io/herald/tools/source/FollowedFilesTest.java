@@ -991,6 +991,39 @@ class FollowedFilesTest {
     assertThat(items).extracting(Item::topic).containsOnly("worker-1");
   }
 
+  @ParameterizedTest
+  @CsvSource({"1, false, false", "2, false, true", "1, true, true"})
+  void aSharedStartBannerIsNoRotation(int workers, boolean areKnown, boolean isRecreated)
+      throws IOException {
+    FollowedFiles files = follow("*.log", false);
+    write("worker.log", "banner\n");
+    List<String> found = new ArrayList<>(lines(files));
+    for (int i = 1; i <= workers; i++) {
+      write("worker-" + i + ".log", "banner\nfirst\n");
+    }
+    found.addAll(areKnown ? lines(files) : List.of());
+    Files.move(directory.resolve("worker.log"), elsewhere.resolve("keeps its inode"));
+    if (isRecreated) {
+      write("worker.log", "");
+    }
+    found.addAll(lines(files));
+    assertThat(found).filteredOn("banner"::equals).hasSize(1 + workers);
+    write("worker-1.log", "second\n");
+    write("worker-3.log", "third\n");
+    lines(files);
+    assertThat(items).extracting(Item::topic).containsExactlyInAnyOrder("worker-1", "worker-3");
+  }
+
+  @Test
+  void aNumberedCopyOfATruncatedLogIsRotation() throws IOException {
+    FollowedFiles files = follow("app.log", false);
+    write("app.log", "1\n");
+    lines(files);
+    Files.copy(write("app.log", "2\n"), directory.resolve("app-1.log"));
+    Files.writeString(directory.resolve("app.log"), "3\n");
+    assertThat(lines(files)).containsExactly("2", "3");
+  }
+
   /** As winston's daily files do at their size limit. */
   @Test
   void aDatedLogContinuesInItsNumberedFile() throws IOException {
