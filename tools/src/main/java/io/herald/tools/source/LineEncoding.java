@@ -38,8 +38,10 @@ record LineEncoding(Charset charset, byte[] lineFeed, byte[] carriageReturn) {
         isNamed
             ? Charset.forName(named.name().replaceFirst("^UTF-(16|32)$", "$0LE"))
             : marked.charset();
+    // The charsets that Java can only decode, such as ISO-2022-CN, end lines as ASCII does.
+    Charset endings = exact.canEncode() ? exact : UTF_8;
     return new LineEncoding(
-        exact.equals(UTF_8) ? null : exact, "\n".getBytes(exact), "\r".getBytes(exact));
+        exact.equals(UTF_8) ? null : exact, "\n".getBytes(endings), "\r".getBytes(endings));
   }
 
   static LineEncoding binary(byte delimiter) {

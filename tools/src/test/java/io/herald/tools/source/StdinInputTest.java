@@ -155,6 +155,13 @@ class StdinInputTest {
   }
 
   @Test
+  void anEncodingThatJavaCanOnlyDecodeIsConverted() throws Exception {
+    assertThat(run("\033$)A\016=;;;\017\r\nend\n", List.of(), "--encoding=ISO-2022-CN"))
+        .extracting(Item::text)
+        .containsExactly("\u4ea4\u6362", "end");
+  }
+
+  @Test
   void aDelimiterKeepsAllOtherBytes() throws Exception {
     assertThat(run("\uFEFFa\r\nb", List.of(), "--delimiter=\\n"))
         .extracting(Item::text)
