@@ -31,6 +31,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -109,11 +110,28 @@ class PipeTest {
     List<String> lines = new ArrayList<>();
     try (Stream<Path> files = Files.list(directory)) {
       for (Path file : files.toList()) {
-        lines.addAll(Files.readAllLines(file));
+        lines.addAll(withoutTornWrite(Files.readAllLines(file)));
       }
     }
     PipeSource.check("the files", lines);
     assertThat(topic.dead()).isZero();
+  }
+
+  /** The kernel can end a killed process's write between two pages, and only there. */
+  private static List<String> withoutTornWrite(List<String> lines) {
+    List<String> whole = new ArrayList<>();
+    long offset = 0;
+    for (String line : lines) {
+      boolean isTorn =
+          (offset + line.length()) % 4096 == 0
+              && IntStream.range(0, PipeSource.MESSAGES)
+                  .noneMatch(n -> PipeSource.body(n).equals(line));
+      if (!isTorn) {
+        whole.add(line);
+      }
+      offset += line.length() + 1;
+    }
+    return whole;
   }
 
   @Test

@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -223,7 +224,6 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private FileChannel channel;
     private Optional<Object> identity = Optional.empty();
     private LockedFile lock; // null unless this is the first pipe that appends to the file
-    private boolean wasDisplaced; // another program has changed the previous file
     private OutputStream out;
     private GZIPOutputStream member; // a gzip file may have several members
     private Path path;
@@ -265,9 +265,11 @@ public final class FileOutput extends BlockingOutput implements Reopening {
             open();
           }
           OutputStream to = gzip ? member() : out;
-          to.write(item.body());
-          to.write('\n');
-          bytes += item.body().length + 1L;
+          // One call, so that a kill between two flushes of the buffer leaves only whole lines.
+          byte[] line = Arrays.copyOf(item.body(), item.body().length + 1);
+          line[line.length - 1] = '\n';
+          to.write(line);
+          bytes += line.length;
         }
         sync();
         requireInPlace();
@@ -287,7 +289,6 @@ public final class FileOutput extends BlockingOutput implements Reopening {
 
     private void requireInPlace() throws IOException {
       if (isDisplaced()) {
-        wasDisplaced = true;
         throw new IOException(path + " was deleted or replaced during a write");
       }
     }
@@ -295,7 +296,6 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private void closeIfDisplaced() throws IOException {
       if (isDisplaced()) {
         LOG.info("[{}] {} was deleted, moved, replaced or truncated; closing it", topic, path);
-        wasDisplaced = true;
         close();
       }
     }
@@ -404,9 +404,8 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       }
       lock = isNew ? null : tryLock();
       if (lock != null) {
-        repairLastLine();
+        endLastLine();
       }
-      wasDisplaced = false;
       bytes = channel.size();
       safeBytes = bytes;
       if (rotateSize > 0 && bytes > rotateSize) {
@@ -420,17 +419,15 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     }
 
     /**
-     * Removes a partial message left by a killed pipe; the message will be redelivered. If an
-     * editor has saved the file without its last line feed, that line is a whole message.
+     * Ends a last line that has no line feed. It may be part of a message from a killed pipe, but
+     * it is kept, because it looks the same as a whole line from an editor or another program.
      */
-    private void repairLastLine() throws IOException {
+    private void endLastLine() throws IOException {
       long size = channel.size();
-      long end = endOfLastLine(lock.channel(), size);
-      if (end < size && wasDisplaced) {
+      ByteBuffer last = ByteBuffer.allocate(1);
+      if (size > 0 && lock.channel().read(last, size - 1) == 1 && last.get(0) != '\n') {
         channel.write(ByteBuffer.wrap(new byte[] {'\n'}));
-      } else if (end < size && channel.size() == size) {
-        channel.truncate(end);
-        LOG.info("[{}] {} ended with an incomplete line; removed it", topic, path);
+        LOG.warn("[{}] the last line of {} may be incomplete; added its newline", topic, path);
       }
     }
 
@@ -522,24 +519,6 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       FileSupport.syncDirectory(target.toAbsolutePath().getParent());
       return true;
     }
-  }
-
-  /** The offset after the last line feed, or 0. */
-  private static long endOfLastLine(FileChannel file, long size) throws IOException {
-    ByteBuffer block = ByteBuffer.allocate(BUFFER_BYTES);
-    for (long from = size; from > 0; ) {
-      int length = (int) Math.min(BUFFER_BYTES, from);
-      from -= length;
-      if (file.read(block.clear().limit(length), from) < length) {
-        throw new IOException("the file was truncated while its last line was being read");
-      }
-      for (int i = length - 1; i >= 0; i--) {
-        if (block.get(i) == '\n') {
-          return from + i + 1;
-        }
-      }
-    }
-    return 0;
   }
 
   /** One of several gzip streams in a file; each can be read on its own. */

@@ -95,9 +95,9 @@ class FileOutputTest {
   }
 
   @Test
-  void halfALineIsCutOff() throws Exception {
+  void aLastLineWithoutANewlineIsKept() throws Exception {
     append();
-    assertThat(file).hasContent("whole\nline 0\nline 1\n");
+    assertThat(file).hasContent("whole\n" + HALF + "\nline 0\nline 1\n");
   }
 
   /** As when too many files are open. */
@@ -134,7 +134,7 @@ class FileOutputTest {
     assertThat(LockProbe.isLocked(file)).isTrue();
     second.close();
     first.close();
-    assertThat(file).hasContent("whole\nline\nline\n");
+    assertThat(file).hasContent("whole\n" + HALF + "\nline\nline\n");
   }
 
   @ParameterizedTest
