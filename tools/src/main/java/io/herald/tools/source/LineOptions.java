@@ -31,7 +31,7 @@ final class LineOptions {
       paramLabel = "FILE",
       description = {
         "File for lines that cannot be delivered.",
-        "The default is POSITIONS.rejects, or a new file in the working directory."
+        "By default, the pipe creates one when needed, and logs its name."
       })
   private Path rejects;
 
