@@ -280,8 +280,9 @@ class AuthorizationTest {
     for (String name : takingATopic(RuntimeSettings.CHANNEL)) {
       String other = name.replace('-', '_');
       requests.add("/channel/config?topic=shop&channel=c&" + name + "=payments");
-      requests.add(
-          "/channel/config?topic=shop&channel=c&" + name + "=shop2&" + other + "=%70ayments");
+      requests.add("/channel/config?topic=shop&channel=c&" + other + "=%70ayments");
+      String both = name + "=shop2&" + other + "=payments";
+      expect(400, "team", "nsqd POST /channel/config?topic=shop&channel=c&" + both);
       requests.add(
           "/topic/apply?topic=shop {\"channels\":{\"b\":{},\"c\":{\""
               + other
