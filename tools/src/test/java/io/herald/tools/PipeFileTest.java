@@ -9,6 +9,8 @@ import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
 import io.herald.tools.pipe.PartOptions;
 import java.io.IOException;
+import java.io.InputStream;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -148,25 +150,28 @@ class PipeFileTest {
     awaitStored("b", "error 1");
   }
 
-  /**
-   * Java cannot encode this charset's line feed, which ends the pipe at its first file. Then the
-   * next one has to get the positions.
-   */
   @Test
   @Tag("long")
   void aPipeThatHasFailedStartsAgain() throws Exception {
-    log("a line");
-    follow(
-        "from files %s --positions=%s --encoding=ISO-2022-CN to null"
-            .formatted(file("app.log"), file("positions")));
-    for (int i = 0; i < 3; i++) {
+    AtomicInteger reads = new AtomicInteger();
+    InputStream before = System.in;
+    System.setIn(
+        new InputStream() {
+          @Override
+          public int read() throws IOException {
+            throw new IOException("failure " + reads.incrementAndGet());
+          }
+        });
+    try {
+      follow("from stdin to null");
       Await.until(
-          "a pipe has written the positions",
+          "three pipes have failed",
           () -> {
             pipes.follow(system);
-            return Files.deleteIfExists(file("positions"));
-          },
-          isSo -> isSo);
+            return reads.get() >= 3;
+          });
+    } finally {
+      System.setIn(before);
     }
   }
 
