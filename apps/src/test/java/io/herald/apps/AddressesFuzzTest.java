@@ -9,6 +9,8 @@ import io.herald.testkit.fuzz.FuzzTarget;
 import io.herald.tools.pipe.HostPort;
 import java.util.List;
 import java.util.function.Function;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine.TypeConversionException;
 
 /** An address of a node or a tool is rejected, or is the same after it has been formatted. */
@@ -32,6 +34,12 @@ class AddressesFuzzTest extends FuzzTarget {
     boolean isNode = survivesFormatting(text, Endpoint::parseNode);
     boolean isOption = survivesFormatting(text, HostPort::parse);
     return isRange(text) || isNode || isOption;
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"[[]]", "[[et]:1511", "[et:1511", "et]:1511"})
+  void aStrayBracketIsRejected(String text) {
+    assertThat(check(text.getBytes(UTF_8))).isFalse();
   }
 
   private static boolean isRange(String text) {

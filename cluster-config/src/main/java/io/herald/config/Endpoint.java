@@ -58,7 +58,7 @@ public record Endpoint(String host, int port) {
     } else if (host.indexOf(':') >= 0) {
       throw new IllegalArgumentException("an IPv6 address needs brackets");
     }
-    if (host.indexOf('/') >= 0 || host.chars().anyMatch(Character::isWhitespace)) {
+    if (host.chars().anyMatch(c -> "/[]".indexOf(c) >= 0 || Character.isWhitespace(c))) {
       throw new IllegalArgumentException("not a host name");
     }
     int port = Integer.parseInt(text.substring(colon + 1));

@@ -15,10 +15,12 @@ public record HostPort(String host, int port) {
   public static HostPort parse(String text) {
     int colon = text.lastIndexOf(':');
     String port = text.substring(colon + 1);
-    if (!port.matches("\\d{1,5}") || Integer.parseInt(port) > ServerAddress.PORT_MAX) {
+    String host = text.substring(0, Math.max(0, colon)).replaceFirst("^\\[(.*)]$", "$1");
+    if (!port.matches("\\d{1,5}")
+        || Integer.parseInt(port) > ServerAddress.PORT_MAX
+        || !host.matches("[^\\[\\]\\s]*")) {
       throw new TypeConversionException(text + " is not HOST:PORT");
     }
-    String host = text.substring(0, Math.max(0, colon)).replaceAll("^\\[|]$", "");
     return new HostPort(host, Integer.parseInt(port));
   }
 
