@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -49,6 +50,7 @@ final class PipeFile {
   private static final int BYTES_MAX = 1 << 20;
 
   private final CommandLine command;
+  private final Function<List<String>, PipeText> parser;
   private final Path path;
   private final long pauseNanos;
   private final Map<List<String>, Running> running = new LinkedHashMap<>(); // guarded by this
@@ -70,7 +72,13 @@ final class PipeFile {
 
   /** {@code pause} is the delay before a failed pipe is restarted. */
   PipeFile(CommandLine command, Path path, Duration pause) {
+    this(command, path, pause, words -> PipeText.parse(command, words));
+  }
+
+  PipeFile(
+      CommandLine command, Path path, Duration pause, Function<List<String>, PipeText> parser) {
     this.command = command;
+    this.parser = parser;
     this.path = path;
     this.pauseNanos = pause.toNanos();
   }
@@ -155,7 +163,7 @@ final class PipeFile {
 
   private void check(ShellWords.Line line) {
     try {
-      PipeText.parse(command, line.words()).check();
+      parser.apply(line.words()).check();
     } catch (Exception e) {
       String problem = path + ":" + line.number() + ": " + PipeRun.explained(e);
       throw new ParameterException(command, problem, e);
@@ -187,7 +195,7 @@ final class PipeFile {
     }
     each.retryAt = System.nanoTime() + pauseNanos;
     try {
-      PipeText text = PipeText.parse(command, line); // parsed components cannot be reused
+      PipeText text = parser.apply(line); // parsed components cannot be reused
       Pipe pipe = Pipe.start(system, text.input(), text.steps(), text.output());
       synchronized (this) {
         each.output = text.output();

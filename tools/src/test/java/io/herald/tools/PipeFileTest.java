@@ -7,9 +7,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
+import io.herald.tools.pipe.Feed;
+import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.sink.NullOutput;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -19,7 +21,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -151,28 +152,35 @@ class PipeFileTest {
   }
 
   @Test
-  @Tag("long")
   void aPipeThatHasFailedStartsAgain() throws Exception {
-    AtomicInteger reads = new AtomicInteger();
-    InputStream before = System.in;
-    System.setIn(
-        new InputStream() {
+    AtomicInteger closes = new AtomicInteger();
+    Input broken =
+        new Input() {
           @Override
-          public int read() throws IOException {
-            throw new IOException("failure " + reads.incrementAndGet());
+          public void start(Feed feed) {
+            feed.fail(new IOException("broken"));
+            feed.complete();
           }
+
+          @Override
+          public void close(Duration timeout) {
+            closes.incrementAndGet();
+          }
+        };
+    pipes =
+        new PipeFile(
+            PartOptions.commandLine(new PipeCommand(System.err)),
+            file("pipes"),
+            Duration.ofMillis(1),
+            words -> new PipeText(broken, List.of(), new NullOutput()));
+    write("from files app.log to null");
+
+    Await.until(
+        "three pipes have failed and been closed",
+        () -> {
+          pipes.follow(system);
+          return closes.get() >= 3;
         });
-    try {
-      follow("from stdin to null");
-      Await.until(
-          "three pipes have failed",
-          () -> {
-            pipes.follow(system);
-            return reads.get() >= 3;
-          });
-    } finally {
-      System.setIn(before);
-    }
   }
 
   @Test
