@@ -60,8 +60,9 @@ final class FilePatterns {
   }
 
   private static PathMatcher matcher(String glob) {
+    // Further stars match nothing more, but each multiplies the time of a failed match.
     List<PathMatcher> variants =
-        variants(glob).stream()
+        variants(glob.replaceAll("(?<!\\\\)\\*{3,}", "**")).stream()
             .map(each -> FileSystems.getDefault().getPathMatcher("glob:" + each))
             .toList();
     return variants.size() == 1 ? variants.get(0) : path -> isAny(variants, path);

@@ -60,6 +60,11 @@ class FilePatternsTest {
   }
 
   @Test
+  void aRunOfStarsIsMatchedLikeTwo() throws IOException {
+    assertThat(find("*".repeat(80) + "p.log")).containsExactly("deep.log", "top.log");
+  }
+
+  @Test
   void aListOfExclusionsIsNotTakenForOneName() throws IOException {
     assertThatThrownBy(() -> find("**/*.log", "top.log,mid.log"))
         .hasMessageContaining("repeat the option");
