@@ -3,6 +3,7 @@ package io.herald.benchmarks;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.testkit.Seeds;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Random;
@@ -54,7 +55,7 @@ class ReceiptsTest {
 
   @Test
   void countsAgreeWithASetOverRandomArrivals() {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     int count = 1000;
     Receipts receipts = new Receipts(count, false);

@@ -17,6 +17,7 @@ import io.herald.persistence.serialization.Codec.VarintWriter;
 import io.herald.persistence.serialization.GoldenFile;
 import io.herald.persistence.serialization.RecordCodecs;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Seeds;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -101,7 +102,7 @@ class FirstLayoutTest {
 
   @Test
   void noRecordOfTheSecondLayoutIsTakenForOneOfTheFirst() throws IOException {
-    long seed = Long.getLong("seed", System.nanoTime());
+    long seed = Seeds.first();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     for (int n = 0; n < 5_000; n++) {

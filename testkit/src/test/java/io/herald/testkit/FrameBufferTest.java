@@ -16,7 +16,7 @@ class FrameBufferTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void framesAreReassembledHoweverTheyAreSplit(boolean direct) {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     List<String> sent = new ArrayList<>();
     ByteBuffer wire = ByteBuffer.allocate(1 << 20);

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.auth.AuthServers.AuthFailure;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -96,7 +97,7 @@ class AuthGrantTest {
 
   @Test
   void aThousandRandomGrantsAllowWhatTheNaiveRuleAllows() throws AuthFailure {
-    long seed = Long.getLong("herald.model.seed", new Random().nextLong());
+    long seed = Seeds.first();
     System.out.println("AuthGrantTest seed " + seed);
     Random random = new Random(seed);
     List<String> names = List.of("a", "b", "ab", "ba", "aab", "abb", "b-a", "a.b", "ab#ephemeral");

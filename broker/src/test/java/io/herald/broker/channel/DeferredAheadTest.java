@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -38,7 +39,7 @@ class DeferredAheadTest {
 
   @Test
   void countsMatchAPlainList() {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     for (int run = 0; run < 200; run++) {
       boolean isExact = random.nextBoolean();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.wire.FrameSlice;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.testkit.Seeds;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,7 +27,7 @@ class DeliverPartsTest {
 
   @Test
   void partsContainAllMessagesInOrderWithinTheSizeLimit() {
-    long seed = Long.getLong("herald.model.seed", new Random().nextLong());
+    long seed = Seeds.first();
     Random random = new Random(seed);
     for (int round = 0; round < 3000; round++) {
       List<FrameSlice> slices = new ArrayList<>();

@@ -27,6 +27,7 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import io.herald.testkit.Seeds;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -507,7 +508,7 @@ class PublishingTest {
    */
   @Test
   void publishOrderSurvivesAnyMove() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    long seed = Seeds.first();
     SplittableRandom random = new SplittableRandom(seed);
     List<Integer> stored = new ArrayList<>();
     TestInbox<PartitionProtocol.Command> current = TestInbox.create("first");

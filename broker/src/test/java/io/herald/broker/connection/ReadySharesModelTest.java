@@ -3,6 +3,7 @@ package io.herald.broker.connection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.protocol.message.MessageId;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -13,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A seeded model of one connection's ready counts across several channels, with arbitrary message
- * delays in both directions. {@code -Dherald.model.seed=N} replays a run.
+ * delays in both directions. {@code -Dseed=N} replays a run.
  */
 class ReadySharesModelTest {
   private static final int STEPS = Volume.of(100_000, 1_000_000);
@@ -281,14 +282,14 @@ class ReadySharesModelTest {
 
   @Test
   void inFlightNeverExceedsTheReadyCountAndEverythingIsConsumed() {
-    long first = Long.getLong("herald.model.seed", System.nanoTime());
-    boolean isReplay = Long.getLong("herald.model.seed") != null;
+    long first = Seeds.first();
+    boolean isReplay = Seeds.isReplay();
     for (int run = 0; run < (isReplay ? 1 : STEPS / STEPS_PER_RUN); run++) {
       long seed = first + run;
       try {
         run(new World(seed));
       } catch (AssertionError failure) {
-        throw new AssertionError("-Dherald.model.seed=" + seed, failure);
+        throw new AssertionError("-Dseed=" + seed, failure);
       }
     }
   }

@@ -12,6 +12,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetTally;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,7 +26,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Checks random sequences of ledger operations against {@link NaiveChannel}: publishing, parking,
  * delivering, settling, time, consumers, flushes, crashes and power failures. Ordered channels are
- * checked by {@link KeyedChannel}. A failure prints its seed; {@code -Dherald.model.seed=N} replays
+ * checked by {@link KeyedChannel}. A failure prints its seed; {@code -Dseed=N} replays
  * it, {@code -Dfaults.profile=long} runs a million steps.
  */
 class ChannelLedgerModelTest {
@@ -52,26 +53,24 @@ class ChannelLedgerModelTest {
 
   @Test
   void theLedgerMatchesTheNaiveChannel() {
-    Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : System.nanoTime();
+    long seed = Seeds.first();
     for (int done = 0; done < STEPS; done += STEPS_PER_RUN, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed + "; at " + step, e);
+        throw new AssertionError("replay with -Dseed=" + seed + "; at " + step, e);
       }
     }
   }
 
   @Test
   void eachKeyIsDeliveredInOrder() {
-    Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : System.nanoTime();
+    long seed = Seeds.first();
     for (int done = 0; done < STEPS; done += KeyedChannel.STEPS, seed++) {
       try {
         new KeyedChannel(seed).run();
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed, e);
+        throw new AssertionError("replay with -Dseed=" + seed, e);
       }
     }
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayDeque;
 import java.util.Arrays;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.Test;
  * Mixes messages that fail once or always with messages that succeed. Consumers vary in ready
  * count, backoff and filters, and they requeue immediately, later or never. Healthy messages must
  * be delivered promptly, and every failed message must be redelivered. A failure prints its seed;
- * {@code -Dherald.model.seed=N} replays it.
+ * {@code -Dseed=N} replays it.
  */
 class FailingMessagesTest {
   private static final int ALWAYS = 1_000_000;
@@ -81,13 +82,12 @@ class FailingMessagesTest {
 
   @Test
   void healthyMessagesGetThroughAndFailedOnesAreRedelivered() {
-    Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : System.nanoTime();
+    long seed = Seeds.first();
     for (int round = 0; round < Volume.of(4, 20, 10_000); round++, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed, e);
+        throw new AssertionError("replay with -Dseed=" + seed, e);
       }
     }
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorState;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -117,7 +118,7 @@ class LedgerFilterTest extends LedgerFixture {
   @Test
   void everyMessageGoesToAMatchingConsumer() {
     for (int round = 0; round < Volume.of(200, 20_000); round++) {
-      long seed = System.nanoTime();
+      long seed = Seeds.first() + round;
       try {
         play(new Random(seed));
       } catch (AssertionError | RuntimeException failure) {

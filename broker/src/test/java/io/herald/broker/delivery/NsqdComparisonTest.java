@@ -27,7 +27,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs the same workers and jobs on an unordered channel of Herald and of nsqd, in simulated time.
- * nsqd has a single queue, however many partitions Herald has. {@code -Dherald.model.seed=N}
+ * nsqd has a single queue, however many partitions Herald has. {@code -Dseed=N}
  * selects other workloads; the default is fixed, because one threshold is statistical.
  */
 class NsqdComparisonTest {
@@ -39,7 +39,7 @@ class NsqdComparisonTest {
   /** Two round trips to each of nine partitions, and the FIN before them. */
   private static final int MOVE_MILLIS_MAX = 40;
 
-  private final long seed = Long.getLong("herald.model.seed", 1);
+  private final long seed = Long.getLong("seed", 1);
 
   /** Any consumer with spare RDY takes the next message, the nearest and longest waiting first. */
   private static final class Nsqd extends ConsumerSimulation {
@@ -247,7 +247,7 @@ class NsqdComparisonTest {
   @Test
   @Tag("long")
   void randomWorkloadsNeverWaitForSpareReadyCountAndAreNoSlowerThanWithNsqd() {
-    System.out.println("-Dherald.model.seed=" + seed);
+    System.out.println("-Dseed=" + seed);
     Map<String, List<Ratios>> byTrait = new TreeMap<>();
     for (long each = seed * WORKLOADS; each < (seed + 1) * WORKLOADS; each++) {
       Workload load = new Workload(each);

@@ -2,6 +2,7 @@ package io.herald.broker.delivery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Seeds;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +20,7 @@ class RateLimitTest {
   @Test
   void theRateIsEnforced() {
     for (long perSecond : new long[] {1, 7, 1000, 5_000_000}) {
-      long seed = System.nanoTime();
+      long seed = Seeds.first() + perSecond;
       Random random = new Random(seed);
       limit.set((double) perSecond);
       long now = 1_000_000;

@@ -18,19 +18,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Slow, hung and failing consumers beside healthy ones, mostly on ordered channels, in simulated
- * time. {@code -Dherald.model.seed=N} selects another run; the default is fixed, because the
+ * time. {@code -Dseed=N} selects another run; the default is fixed, because the
  * thresholds are statistical.
  */
 class SlowConsumerTest {
   private static final int HUNG = 100_000_000;
   private static final int TIMEOUT = 6000;
 
-  private final long seed = Long.getLong("herald.model.seed", 1);
+  private final long seed = Long.getLong("seed", 1);
   private SimulatedChannel channel;
 
   @BeforeEach
   void printSeed() {
-    System.out.println("-Dherald.model.seed=" + seed);
+    System.out.println("-Dseed=" + seed);
   }
 
   /** Creates the channel. A second failure of a message makes it a dead letter. */

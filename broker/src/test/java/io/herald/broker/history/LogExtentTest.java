@@ -11,6 +11,7 @@ import io.herald.persistence.partition.SegmentTimes;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -27,7 +28,7 @@ class LogExtentTest {
 
   @Test
   void theEstimateIsWithinOneEntryOfTheIndex() {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     for (int run = 0; run < 20; run++, seed++) {
       check(seed);
     }

@@ -28,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Simulates publishers against the limits, on a clock that the test advances. */
 class PublishTrafficTest {
   /** Fixed by default, because the tolerances are statistical. */
-  private static final long SEED = Long.getLong("herald.model.seed", 1);
+  private static final long SEED = Long.getLong("seed", 1);
 
   private static final TopicName LOGS = new TopicName("logs");
   private static final int BODY_BYTES = 100;
@@ -41,7 +41,7 @@ class PublishTrafficTest {
 
   @BeforeAll
   static void printSeed() {
-    System.out.println("PublishTrafficTest: -Dherald.model.seed=" + SEED);
+    System.out.println("PublishTrafficTest: -Dseed=" + SEED);
   }
 
   /** A TCP client that publishes at an interval (0 = flat out), and is delayed like a real one. */

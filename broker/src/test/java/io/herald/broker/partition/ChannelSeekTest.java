@@ -31,6 +31,7 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Seeds;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -236,7 +237,7 @@ class ChannelSeekTest {
 
   @Test
   void aSeekAtAnyMomentResumesExactlyAtTheTarget() {
-    long seed = Long.getLong("herald.seek.seed", System.nanoTime());
+    long seed = Seeds.first();
     Random random = new Random(seed);
     publish(0, 3000);
     TestConsumer c = world.subscribe("c", LONG).ready(50);

@@ -14,6 +14,7 @@ import io.herald.persistence.partition.ArchivedCopy;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentTimes;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -46,8 +47,8 @@ class CompactionPlanTest {
 
   @Test
   void finishedMessagesNeverUseMostOfTheLogAndCopyingIsBounded() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
-    System.out.println("CompactionPlanTest: -Dherald.model.seed=" + seed);
+    long seed = Seeds.first();
+    System.out.println("CompactionPlanTest: -Dseed=" + seed);
     Random random = new Random(seed);
     for (int round = 0; round < 2_000; round++) {
       if (log.size() < 30) {

@@ -13,6 +13,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Checks a partition's deduplication against a list of everything ever stored, over random steps:
  * publishes, writes that succeed, fail or only appear to fail, new segments, snapshots and crashes.
- * Stored data passes through real serialization. {@code -Dherald.model.seed=N} replays a run.
+ * Stored data passes through real serialization. {@code -Dseed=N} replays a run.
  */
 class IdempotentPublishModelTest {
   private static final int RUNS = Volume.of(2, 6, 20);
@@ -59,8 +60,8 @@ class IdempotentPublishModelTest {
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void duplicateDetectionMatchesTheModel(boolean manyKeys) {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
-    System.out.println("herald.model.seed=" + seed);
+    long seed = Seeds.first();
+    System.out.println("seed=" + seed);
     for (int run = 0; run < RUNS / 2; run++) {
       random = new SplittableRandom(seed + run);
       run(manyKeys);

@@ -19,6 +19,7 @@ import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -36,7 +37,7 @@ import org.junit.jupiter.api.Test;
  * destroys. At every step, no message may be lost, delivered early or out of order, redelivered
  * after it was durably finished, or stored twice under one key.
  *
- * <p>A failure prints its seed; {@code -Dherald.model.seed=N} replays it. Only a campaign tries new
+ * <p>A failure prints its seed; {@code -Dseed=N} replays it. Only a campaign tries new
  * seeds, because a few random runs may miss one of the cases.
  */
 class PartitionModelTest {
@@ -72,20 +73,19 @@ class PartitionModelTest {
 
   @Test
   void nothingIsLostOrWronglyDelivered() {
-    Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : Volume.isLong() ? System.nanoTime() : 1;
+    long seed = Seeds.first();
     for (int steps = 0; steps < STEPS; steps += STEPS_PER_RUN, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed, e);
+        throw new AssertionError("replay with -Dseed=" + seed, e);
       }
     }
     System.out.printf(
         "%,d deliveries, %,d repeated publishes, %,d dead-lettered, %,d too old, %,d segments deleted,"
             + " %,d drops%n",
         deliveries, repeats, deadLettered, expired, deleted, dropped);
-    if (replayed == null && !Volume.isReduced()) {
+    if (!Seeds.isReplay() && !Volume.isReduced()) {
       assertThat(List.of(repeats, deliveries, deadLettered, expired, deleted, dropped, scans))
           .allSatisfy(count -> assertThat(count).isGreaterThan(10));
     }

@@ -13,6 +13,7 @@ import io.herald.persistence.partition.ManifestEvent.SegmentSealed;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,7 +25,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Checks which messages a partition deletes, over random steps: publishing, finishing, advancing
  * time, changing settings, cleaning, and crashes between cleaning steps. Every message is checked
- * individually. A failure prints its seed; {@code -Dherald.model.seed=N} replays it.
+ * individually. A failure prints its seed; {@code -Dseed=N} replays it.
  */
 class RetentionModelTest {
   private static final int STEPS = Volume.of(20_000, 100_000, 1_000_000);
@@ -59,13 +60,12 @@ class RetentionModelTest {
 
   @Test
   void exactlyTheRightMessagesAreDeleted() {
-    Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : System.nanoTime();
+    long seed = Seeds.first();
     for (int done = 0; done < STEPS; done += STEPS_PER_RUN, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed, e);
+        throw new AssertionError("replay with -Dseed=" + seed, e);
       }
     }
   }

@@ -14,6 +14,7 @@ import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
+import io.herald.testkit.Seeds;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,7 +80,7 @@ class SearchPartitionTest {
 
   @Test
   void aPagedSearchFindsEveryMatchOnce() {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(new SplittableRandom(seed).nextLong());
     List<String> bodies = new ArrayList<>();
     List<String> wanted = new ArrayList<>();

@@ -39,6 +39,7 @@ import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.persistence.serialization.Lz4;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.NotSerializableException;
@@ -77,7 +78,7 @@ class BrokerSerializerTest {
   }
 
   private static long seed() {
-    return Long.getLong("herald.model.seed", new Random().nextLong());
+    return Seeds.first();
   }
 
   @Test

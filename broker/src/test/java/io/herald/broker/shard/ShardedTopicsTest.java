@@ -98,6 +98,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -995,10 +996,10 @@ class ShardedTopicsTest {
     assertThat(shared.directory().find(name).partitions()).hasSize(1);
   }
 
-  /** {@code -Dherald.model.seed=N} repeats the changes, but not the thread scheduling. */
+  /** {@code -Dseed=N} repeats the changes, but not the thread scheduling. */
   @Test
   void afterAnyChangesAndCrashesEveryPartitionEqualsTheTopic() throws Exception {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    long seed = Seeds.first();
     SplittableRandom random = new SplittableRandom(seed);
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     for (int round = 0; round < Volume.of(12, 100); round++) {

@@ -40,6 +40,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -61,7 +62,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs every operation on a topic and its channels, in random bursts that do not wait for replies,
  * with real topics, partitions, channels and store. {@link TopicsModelTest} simulates these
  * instead. Every caller gets a reply, nothing crashes, and all partitions agree afterwards. {@code
- * -Dherald.model.seed=N} repeats the operations, but not the thread scheduling.
+ * -Dseed=N} repeats the operations, but not the thread scheduling.
  */
 class ConcurrentOperationsTest {
   private static final int BURSTS = Volume.of(12, 60, 5_000);
@@ -267,7 +268,7 @@ class ConcurrentOperationsTest {
 
   @Test
   void everyCallerGetsAReplyAndTheTopicStaysUsable() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    long seed = Seeds.first();
     SplittableRandom random = new SplittableRandom(seed);
     for (int burst = 0; burst < BURSTS; burst++) {
       List<Operation> operations = new ArrayList<>();
@@ -275,7 +276,7 @@ class ConcurrentOperationsTest {
         burst(random, operations);
       } catch (RuntimeException | AssertionError e) {
         throw new AssertionError(
-            "-Dherald.model.seed=%d, burst %d: %s".formatted(seed, burst, operations), e);
+            "-Dseed=%d, burst %d: %s".formatted(seed, burst, operations), e);
       }
     }
   }

@@ -46,6 +46,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -247,8 +248,8 @@ class PassivationTest {
   /** Each operation starts at a random moment of a passivation. */
   @Test
   void clientsDoNotNoticeAPassivation() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
-    System.out.println("-Dherald.model.seed=" + seed);
+    long seed = Seeds.first();
+    System.out.println("-Dseed=" + seed);
     SplittableRandom random = new SplittableRandom(seed);
     start(true, 3);
     ActorRef<ShardHost.Command> host =

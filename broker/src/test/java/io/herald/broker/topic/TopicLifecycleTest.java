@@ -38,6 +38,7 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.time.Instant;
@@ -57,7 +58,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Runs the lifecycle with a model of its host, store, partitions and one gateway, while messages
- * are lost, writes fail and the topic crashes. {@code -Dherald.model.seed=N} replays a failure.
+ * are lost, writes fail and the topic crashes. {@code -Dseed=N} replays a failure.
  */
 class TopicLifecycleTest {
   private static final ChannelName CHANNEL = new ChannelName("c");
@@ -77,12 +78,12 @@ class TopicLifecycleTest {
 
   @Test
   void everythingConvergesOnTheStoredStateOnceTheFaultsEnd() {
-    long first = Long.getLong("herald.model.seed", System.nanoTime());
+    long first = Seeds.first();
     for (long seed = first; seed < first + Volume.of(1_500, 30_000); seed++) {
       try {
         new World(seed).run();
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed, e);
+        throw new AssertionError("replay with -Dseed=" + seed, e);
       }
     }
     transitions.removeAll(RARE);

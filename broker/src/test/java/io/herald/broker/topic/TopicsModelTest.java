@@ -56,6 +56,7 @@ import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.time.Instant;
@@ -87,7 +88,7 @@ import scala.concurrent.duration.FiniteDuration;
  * Runs random sequences of creates, deletes, publishes, subscriptions and requests while topics
  * open, close and fail. Every caller gets exactly one reply, which must be correct. The test
  * simulates the topics; everything runs in its thread. A failure prints its seed; {@code
- * -Dherald.model.seed=N} replays it, {@code -Dfaults.profile=long} runs a million steps.
+ * -Dseed=N} replays it, {@code -Dfaults.profile=long} runs a million steps.
  */
 class TopicsModelTest {
   private static final int STEPS = Volume.of(10_000, 1_000_000);
@@ -136,13 +137,12 @@ class TopicsModelTest {
 
   @Test
   void everyCallerGetsExactlyOneCorrectReply() {
-    Long replayed = Long.getLong("herald.model.seed");
-    long seed = replayed != null ? replayed : System.nanoTime();
+    long seed = Seeds.first();
     for (int done = 0; done < STEPS; done += STEPS_PER_RUN, seed++) {
       try {
         run(seed);
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError("replay with -Dherald.model.seed=" + seed + "; after" + steps, e);
+        throw new AssertionError("replay with -Dseed=" + seed + "; after" + steps, e);
       }
     }
   }

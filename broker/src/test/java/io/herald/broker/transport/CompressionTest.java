@@ -2,6 +2,7 @@ package io.herald.broker.transport;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Seeds;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.ChannelDuplexHandler;
@@ -32,7 +33,7 @@ class CompressionTest {
   @ParameterizedTest
   @ValueSource(strings = {"snappy", "deflate"})
   void dataSurvivesARoundTripHoweverItIsSplit(String layer) {
-    long seed = Long.getLong("seed", System.nanoTime());
+    long seed = Seeds.first();
     System.out.println("CompressionTest: -Dseed=" + seed);
     Random random = new Random(seed);
     layer(layer).addTo(client.pipeline().addLast("end", new ChannelDuplexHandler()), "end");
@@ -110,7 +111,7 @@ class CompressionTest {
   @ParameterizedTest
   @ValueSource(strings = {"snappy", "deflate"})
   void corruptInputFailsOrPassesThroughButNeverHangs(String layer) {
-    long seed = Long.getLong("seed", System.nanoTime());
+    long seed = Seeds.first();
     System.out.println("CompressionTest: -Dseed=" + seed);
     Random random = new Random(seed);
     int failed = 0;

@@ -32,7 +32,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Simulates nodes that pause, crash, leave, lose responses and are cut off from each other. In
  * every test, two nodes must never lead a shard at the same time, epochs must increase, and the
- * listener's contract must hold. A failure prints its seed; {@code -Dherald.lease.seed=N} replays
+ * listener's contract must hold. A failure prints its seed; {@code -Dseed=N} replays
  * it.
  */
 @Order(1)
@@ -66,7 +66,7 @@ class LeaseLeadershipTest {
 
   @Test
   void everyShardHasAtMostOneLeaderAndEventuallyExactlyOne() {
-    Long only = Long.getLong("herald.lease.seed");
+    Long only = Long.getLong("seed");
     for (long each = only == null ? 0 : only; each < (only == null ? SEEDS : only + 1); each++) {
       world(each, each % 4 == 0 ? 0 : 0.15);
       int count = 2 + world.random().nextInt(3);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.membership.FormatState.Others;
 import io.herald.config.Endpoint;
+import io.herald.testkit.Seeds;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -63,7 +64,7 @@ class FormatStateTest {
   /** Nodes change their release whenever their store permits it, and act on outdated heartbeats. */
   @Test
   void noNodeWritesWhatAnotherCannotReadAndAllEndWithTheNewestFormat() {
-    long seed = Long.getLong("seed", System.nanoTime());
+    long seed = Seeds.first();
     System.out.println("seed " + seed);
     Random random = new Random(seed);
     for (int run = 0; run < 500; run++) {

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.membership.GossipRules.Status;
 import io.herald.cluster.node.NodeId;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,8 +24,8 @@ class GossipRulesTest {
 
   @Test
   void connectedNodesEndUpInOneClusterAndStayThere() {
-    long first = Long.getLong("herald.model.seed", System.nanoTime());
-    System.out.println("-Dherald.model.seed=" + first);
+    long first = Seeds.first();
+    System.out.println("-Dseed=" + first);
     LongStream.range(first, first + Volume.of(5, 25, 1000)).forEach(GossipRulesTest::simulate);
   }
 

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.placement.PlacementRule.Limits;
 import io.herald.cluster.placement.PlacementRule.Move;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -18,11 +19,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** Balances the leaders of simulated Raft groups. {@code -Dherald.model.seed=N} replays a run. */
+/** Balances the leaders of simulated Raft groups. {@code -Dseed=N} replays a run. */
 class BalancingRoundsTest {
   private static final int REST_ROUNDS = 30;
 
-  private final long seed = Long.getLong("herald.model.seed", System.nanoTime());
+  private final long seed = Seeds.first();
   private final Random random = new Random(seed);
 
   private static final class Cluster {
@@ -95,7 +96,7 @@ class BalancingRoundsTest {
 
   /** One member of each group is chosen in turn, so an even placement exists. */
   private Cluster randomCluster(int nodes, int groups) {
-    System.out.println("-Dherald.model.seed=" + seed);
+    System.out.println("-Dseed=" + seed);
     Cluster cluster = new Cluster();
     for (int group = 0; group < groups; group++) {
       Set<String> distinct = new TreeSet<>(Set.of("n" + group % nodes));

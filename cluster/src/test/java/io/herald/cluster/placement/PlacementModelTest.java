@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.placement.PlacementRule.Limits;
 import io.herald.cluster.placement.PlacementRule.Move;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A cluster whose nodes join and leave and whose loads change. After each change, the model runs
- * until no more shards move. {@code -Dherald.model.seed=N} replays a run. The default is fixed
+ * until no more shards move. {@code -Dseed=N} replays a run. The default is fixed
  * except in a campaign, because two checks are statistical.
  */
 class PlacementModelTest {
@@ -41,7 +42,7 @@ class PlacementModelTest {
 
   @Test
   void randomSteps() {
-    long seed = Long.getLong("herald.model.seed", Volume.isLong() ? System.nanoTime() : 1);
+    long seed = Seeds.first();
     random = new Random(seed);
     try {
       for (int step = 0; step < STEPS; step++) {
@@ -53,7 +54,7 @@ class PlacementModelTest {
       assertThat(settlingMoves).isGreaterThan(STEPS / 300);
       assertThat(movesBack * 50).as("moves back, times 50").isLessThan(settlingMoves);
     } catch (AssertionError | RuntimeException failure) {
-      throw new AssertionError("-Dherald.model.seed=" + seed, failure);
+      throw new AssertionError("-Dseed=" + seed, failure);
     }
   }
 

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatCode;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost.Request;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -116,11 +117,11 @@ class LocatorQueueTest {
   @Test
   @Tag("long")
   void batchesAreBoundedAndNoRequestIsForgotten() {
-    long first = Long.getLong("herald.model.seed", System.nanoTime());
+    long first = Seeds.first();
     for (int run = 0; run < 500; run++) {
       long seed = first + run;
       assertThatCode(() -> run(new SplittableRandom(seed)))
-          .as("-Dherald.model.seed=%d", seed)
+          .as("-Dseed=%d", seed)
           .doesNotThrowAnyException();
     }
   }

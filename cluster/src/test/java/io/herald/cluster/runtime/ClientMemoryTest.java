@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.cluster.runtime.HeapBudget.Reservation;
 import io.herald.cluster.runtime.HeapBudget.WaitQueue;
+import io.herald.testkit.Seeds;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,7 +17,7 @@ import java.util.concurrent.Semaphore;
 import org.junit.jupiter.api.Test;
 
 class ClientMemoryTest {
-  private static final long SEED = Long.getLong("herald.model.seed", System.nanoTime());
+  private static final long SEED = Seeds.first();
   private static final int STEPS = 1_000_000;
   private static final int KIB = 1 << 10;
 
@@ -247,7 +248,7 @@ class ClientMemoryTest {
         !readers.isEmpty() && sum + readers.element().wanted <= memory.bytesMax() / 4 * 3;
     if (memory.bytes() != sum || isPublisherStuck || isReaderStuck) {
       throw new AssertionError(
-          "%d bytes counted, %d used; stuck: %b %b; replay with -Dherald.model.seed=%d"
+          "%d bytes counted, %d used; stuck: %b %b; replay with -Dseed=%d"
               .formatted(memory.bytes(), sum, isPublisherStuck, isReaderStuck, SEED));
     }
   }
@@ -262,7 +263,7 @@ class ClientMemoryTest {
     threads.forEach(Thread::start);
     for (Thread thread : threads) {
       thread.join(60_000);
-      assertThat(thread.isAlive()).as("waits for ever, -Dherald.model.seed=%d", SEED).isFalse();
+      assertThat(thread.isAlive()).as("waits for ever, -Dseed=%d", SEED).isFalse();
     }
     assertThat(memory.bytes()).isZero();
   }

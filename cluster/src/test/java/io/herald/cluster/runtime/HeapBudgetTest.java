@@ -2,6 +2,7 @@ package io.herald.cluster.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Seeds;
 import java.lang.reflect.Field;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,8 +48,8 @@ class HeapBudgetTest {
 
   @Test
   void manyOwnersOverdrawByAQuarterAtMostAndLeaveNothingBehind() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
-    System.out.println("-Dherald.model.seed=" + seed);
+    long seed = Seeds.first();
+    System.out.println("-Dseed=" + seed);
     Random random = new Random(seed);
     for (int round = 0; round < 200; round++) {
       HeapBudget budget = new HeapBudget("any", 8000);

@@ -3,6 +3,7 @@ package io.herald.lookup.announce;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.lookup.registry.Registration;
+import io.herald.testkit.Seeds;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
@@ -71,7 +72,7 @@ class RegistrationDiffTest {
   /** Applying the commands with nsqlookupd's rules yields the node's topics and channels. */
   @Test
   void theCommandsReproduceTheNodesState() {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     Map<String, Set<String>> node = new TreeMap<>();
     Map<String, Set<String>> lookupd = new TreeMap<>();

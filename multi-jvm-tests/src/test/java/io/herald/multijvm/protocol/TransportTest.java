@@ -12,6 +12,7 @@ import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;
@@ -59,7 +60,7 @@ class TransportTest {
   /** As on a machine with a noexec /tmp. */
   private static final String NO_IO_URING = "-Dio.netty.native.workdir=/proc";
 
-  private final long seed = Long.getLong("seed", Volume.isLong() ? System.nanoTime() : 1);
+  private final long seed = Seeds.first();
   private final MixedMessages messages = new MixedMessages(seed, MESSAGES);
   private final TestCertificates authority = TestCertificates.create("transport test CA");
   private final TestIdentity client = authority.issue("transport client", KeyKind.RSA_2048);

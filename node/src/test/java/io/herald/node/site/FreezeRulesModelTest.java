@@ -8,6 +8,7 @@ import io.herald.cluster.membership.SiteState.Phase;
 import io.herald.cluster.membership.SiteState.Report;
 import io.herald.config.Endpoint;
 import io.herald.node.site.FreezeRules.Local;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -23,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Runs {@link FreezeRules} on two to five nodes, with lost and late reports, restarts, a removal
- * and overlapping requests. {@code -Dherald.model.seed=N} replays a run.
+ * and overlapping requests. {@code -Dseed=N} replays a run.
  */
 class FreezeRulesModelTest {
   private static final int STEPS = 1500;
@@ -44,14 +45,14 @@ class FreezeRulesModelTest {
 
   @Test
   void noNodeIsFrozenBeforeAllMembersHaveStoppedWritingAndAllConverge() {
-    long first = Long.getLong("herald.model.seed", new Random().nextLong());
-    System.out.println("FreezeRulesModelTest: -Dherald.model.seed=" + first);
+    long first = Seeds.first();
+    System.out.println("FreezeRulesModelTest: -Dseed=" + first);
     for (int i = 0; i < Volume.of(500, 10_000); i++) {
       try {
         new Site(first + i).run();
       } catch (AssertionError failure) {
         throw new AssertionError(
-            "-Dherald.model.seed=" + (first + i) + ": " + failure.getMessage(), failure);
+            "-Dseed=" + (first + i) + ": " + failure.getMessage(), failure);
       }
     }
     assertThat(reached).containsExactly(Situation.values());

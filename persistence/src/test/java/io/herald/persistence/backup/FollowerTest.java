@@ -13,6 +13,7 @@ import io.herald.persistence.journal.BackedUpStore;
 import io.herald.persistence.journal.BackedUpStore.Partition;
 import io.herald.persistence.journal.PrivateDirectory;
 import io.herald.testkit.Await;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.InputStream;
@@ -205,7 +206,7 @@ class FollowerTest {
 
   @Test
   void everyListedPointRestoresWhereverTheFollowerAndTheStandbyAreKilled() throws Exception {
-    long seed = Long.getLong("seed", new Random().nextLong());
+    long seed = Seeds.first();
     System.out.println("seed " + seed);
     var random = new Random(seed);
     Map<Long, Map<String, String>> expected = new HashMap<>();

@@ -6,6 +6,7 @@ import com.sun.management.ThreadMXBean;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -22,7 +23,7 @@ class LargeCursorTest {
   private static final int OFFSETS = 20_000;
   private static final OffsetRanges NONE = OffsetRanges.EMPTY;
 
-  private final long seed = Long.getLong("herald.model.seed", System.nanoTime());
+  private final long seed = Seeds.first();
   private final Random random = new Random(seed);
 
   @Test

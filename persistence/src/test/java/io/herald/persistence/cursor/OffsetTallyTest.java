@@ -2,6 +2,7 @@ package io.herald.persistence.cursor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
@@ -37,7 +38,7 @@ class OffsetTallyTest {
 
   @Test
   void countsAreCorrectInAnyOrderAndWithDuplicates() {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     OffsetTally tally = OffsetTally.EMPTY;
     long floor = 0;

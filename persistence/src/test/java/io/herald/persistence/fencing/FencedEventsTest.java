@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A persistence ID with several writers, stored as in Cassandra: rows are ordered by sequence
- * number and then by the writers' clocks. A failure prints its seed; {@code -Dherald.lease.seed=N}
+ * number and then by the writers' clocks. A failure prints its seed; {@code -Dseed=N}
  * replays it.
  */
 class FencedEventsTest {
@@ -148,7 +148,7 @@ class FencedEventsTest {
 
   @Test
   void theNextLeaderReadsAllAcknowledgedEvents() {
-    Long only = Long.getLong("herald.lease.seed");
+    Long only = Long.getLong("seed");
     for (long seed = only == null ? 0 : only; seed < (only == null ? SEEDS : only + 1); seed++) {
       play(seed);
     }

@@ -3,6 +3,7 @@ package io.herald.persistence.journal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.Durability;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -24,11 +25,11 @@ import org.junit.jupiter.api.Test;
 /**
  * Writes random batches, corrupts a random byte in one file and reopens the store. All unaffected
  * events must be present, no others may be, and every loss must be reported. {@code
- * -Dherald.damage.seed=N -Dherald.damage.rounds=N} repeats or extends a run.
+ * -Dseed=N -Dherald.damage.rounds=N} repeats or extends a run.
  */
 final class DamagedFileTest {
   private static final String PID = "damaged|1";
-  private static final long SEED = Long.getLong("herald.damage.seed", System.nanoTime());
+  private static final long SEED = Seeds.first();
   private static final int ROUNDS =
       Integer.getInteger("herald.damage.rounds", Volume.of(10, 50, 1000));
 

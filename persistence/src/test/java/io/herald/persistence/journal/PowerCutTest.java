@@ -7,6 +7,7 @@ import akka.persistence.SnapshotSelectionCriteria;
 import io.herald.config.Durability;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.testkit.Await;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -26,10 +27,10 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Simulates a power failure after a random workload with occasional fsync failures. With {@link
  * Durability#POWER} all acknowledged events must survive; with {@link Durability#PROCESS}
- * everything up to the last background sync. {@code -Dherald.powercut.seed=N} repeats a run.
+ * everything up to the last background sync. {@code -Dseed=N} repeats a run.
  */
 final class PowerCutTest {
-  private static final long SEED = Long.getLong("herald.powercut.seed", System.nanoTime());
+  private static final long SEED = Seeds.first();
   private static final int ROUNDS =
       Integer.getInteger("herald.powercut.rounds", Volume.of(3, 10, 100));
 

@@ -15,6 +15,7 @@ import io.herald.persistence.replicated.membership.Latencies.RoundTrip;
 import io.herald.persistence.replicated.membership.NodeHealth;
 import io.herald.persistence.replicated.membership.NodeHealth.Condition;
 import io.herald.persistence.replicated.membership.NodeHealth.DiskWait;
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -217,7 +218,7 @@ class LeaderPolicyTest {
 
   @Test
   void leadershipSettlesWhileTheStandingsStayTheSame() {
-    long seed = Long.getLong("seed", new Random().nextLong());
+    long seed = Seeds.first();
     var random = new Random(seed);
     for (int run = 0; run < 20_000; run++) {
       var now = Map.of(A, any(random), B, any(random), C, any(random));

@@ -50,7 +50,7 @@ class DeadLetterTest {
 
   @Test
   void everyBodySurvivesARoundTripAndGrowsByAtMostAThird() {
-    long seed = System.nanoTime();
+    long seed = Long.getLong("seed", 1);
     Random random = new Random(seed);
     for (int n = 0; n < 2000; n++) {
       byte[] body = new byte[1 + random.nextInt(2000)];

@@ -42,7 +42,7 @@ class ReasonShapeTest {
   /** Nodes merge their groups by the shape of each group's name. */
   @Test
   void aShapeIsItsOwnShape() {
-    long seed = System.nanoTime();
+    long seed = Long.getLong("seed", 1);
     Random random = new Random(seed);
     String[] parts = "a x 7 <*> < > * \" ' ` \\ $ : :// / @ , { . - Jan Error é".split(" ", -1);
     for (int n = 0; n < 5000; n++) {

@@ -42,7 +42,7 @@ class TimestampsTest {
 
   @Test
   void anySliceOfJoinedAppendsGetsTheTimestampsOfItsMessages() {
-    long seed = Long.getLong("herald.model.seed", System.nanoTime());
+    long seed = Long.getLong("seed", 1);
     Random random = new Random(seed);
     for (int round = 0; round < 200; round++) {
       long[] expected = new long[40]; // 0 = the broker's
@@ -65,7 +65,7 @@ class TimestampsTest {
       kept.timestamps().applyTo(frames, 7000L + from);
       for (int n = 0; n < count; n++) {
         assertThat(MessageFrame.timestampNanos(frames, n * (MessageFrame.HEADER_BYTES + 1)))
-            .as("-Dherald.model.seed=" + seed)
+            .as("-Dseed=" + seed)
             .isEqualTo(expected[from + n])
             .isEqualTo(kept.timestamps().of(7000L + from + n, 0));
       }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Receipt;
@@ -42,7 +43,7 @@ class TarOutputTest {
   @ParameterizedTest
   @EnumSource
   void durableEntriesSurviveACrashAtAnyByte(Compression compression) throws Exception {
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     Path path = directory.resolve("a.tar");
     TreeMap<Long, Integer> safe = new TreeMap<>(); // entries by the size that has them

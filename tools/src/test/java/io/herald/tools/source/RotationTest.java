@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Level;
 import io.herald.testkit.CapturedLog;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
@@ -39,7 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Real files that are rotated at random moments, in every way that logrotate supports, while the
  * reader reads, is killed, or does not run: every line arrives in order and has one ID. All files
  * of a log may have the same header, and the writer may leave holes of NULs. {@code
- * -Dherald.rotation.seed=N} repeats a round.
+ * -Dseed=N} repeats a round.
  */
 class RotationTest {
   private static final int STEPS = 60;
@@ -91,14 +92,13 @@ class RotationTest {
 
   @Test
   void everyLineArrivesOnceAndInItsOrder() throws IOException {
-    Long repeated = Long.getLong("herald.rotation.seed");
-    int rounds = repeated == null ? Volume.of(5, 30, 10_000) : 1;
-    long first = repeated == null ? System.nanoTime() : repeated;
+    int rounds = Seeds.isReplay() ? 1 : Volume.of(5, 30, 10_000);
+    long first = Seeds.first();
     for (long seed = first; seed < first + rounds; seed++) {
       try {
         run(seed);
       } catch (IOException | RuntimeException | AssertionError e) {
-        throw new AssertionError("-Dherald.rotation.seed=" + seed + " " + this, e);
+        throw new AssertionError("-Dseed=" + seed + " " + this, e);
       }
     }
   }

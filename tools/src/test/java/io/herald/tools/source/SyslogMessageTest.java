@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.time.Instant;
 import java.time.ZoneId;
@@ -110,7 +111,7 @@ class SyslogMessageTest {
   /** Random bytes, and real lines with some bytes changed, cut or doubled. */
   @Test
   void noLineIsEverAnError() {
-    long seed = Long.getLong("herald.syslog.seed", System.nanoTime());
+    long seed = Seeds.first();
     Random random = new Random(seed);
     String[] seeds = {
       "<165>1 2003-10-11T22:14:15.003Z host app 12 ID47 [a@1 iut=\"3\"][b] \uFEFFtext",
@@ -144,7 +145,7 @@ class SyslogMessageTest {
             "<13>Feb 29 2024 11:59:59 PM.123 GMT+99:99 : host app[7]: text",
             "<189>12: host: *RP/0/RP0/CPU0:9999 Mar  1 18:46:11.123 UTC: %SYS-5-CONFIG: text",
             "<13>1 9999999999.999999999 0000-00-00T00:00:00.00000000+99:99 host text");
-    long seed = System.nanoTime();
+    long seed = Seeds.first();
     Random random = new Random(seed);
     for (int i = 0; i < Volume.reduced(5_000); i++) {
       StringBuilder line = new StringBuilder(lines.get(i % lines.size()));

@@ -7,6 +7,7 @@ import io.herald.persistence.journal.StoreChanges.Replica;
 import io.herald.persistence.journal.StoreCopy;
 import io.herald.persistence.journal.StoreCopy.Page;
 import io.herald.persistence.journal.StoreCopy.Position;
+import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -30,7 +31,7 @@ class CatchUpModelTest {
   private static final int PAGE_BYTES = 600;
 
   @TempDir Path directory;
-  private final long seed = Long.getLong("seed", new Random().nextLong());
+  private final long seed = Seeds.first();
   private final Random random = new Random(seed);
   private final StoreChanges changes = new StoreChanges(random);
   private final List<ByteBuffer> raftLog = new ArrayList<>();
