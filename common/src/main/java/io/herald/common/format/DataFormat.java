@@ -15,13 +15,17 @@ public enum DataFormat {
 
   /** A channel can reserve a connection on another node, to retry a message alone. */
   V6(6, "1.1"),
+
   /** A restored message keeps its attempts and its publish time. */
-  V7(7, "1.1");
+  V7(7, "1.1"),
+
+  /** Channels have a job policy and keep outcomes. Topics have reminders and schedules. */
+  V8(8, "1.1");
 
   /** The format of a node or a record that names none. */
   public static final DataFormat OLDEST = V4;
 
-  public static final DataFormat NEWEST = V7;
+  public static final DataFormat NEWEST = V8;
 
   private final int number;
   private final String release;
