@@ -42,13 +42,17 @@ record Changes(
           "topic/skip-lost",
           "topic/partition/expand",
           "topic/pause",
+          "topic/schedule/delete",
+          "topic/schedule/run",
           "topic/unpause",
           "channel/cancel",
           "channel/empty",
           "channel/pause",
           "channel/redrive",
+          "channel/replay",
           "channel/unblock",
           "channel/unpause",
+          "message/cancel",
           "message/trace/enable",
           "message/trace/disable");
 
@@ -56,11 +60,22 @@ record Changes(
   private static final Set<String> OF_SETTINGS =
       Set.of("topic/apply", "topic/config", "channel/config");
 
-  /** Changes that may be limited to one node, because independent nodes can assign the same ID. */
-  private static final Set<String> BY_ID = Set.of("channel/redrive", "channel/unblock");
+  /**
+   * Changes that {@code node} may limit to one node, because IDs, offsets and schedules belong to a
+   * single independent node.
+   */
+  private static final Set<String> BY_NODE =
+      Set.of(
+          "channel/redrive",
+          "channel/replay",
+          "channel/seek",
+          "channel/unblock",
+          "topic/schedule",
+          "topic/schedule/delete",
+          "topic/schedule/run");
 
   /** Changes that a single node applies, preferably this one. */
-  private static final Set<String> ON_ONE = Set.of("pub", "topic/create");
+  private static final Set<String> ON_ONE = Set.of("pub", "topic/create", "topic/schedule");
 
   /** Cluster or registry changes, which any node can apply for all. */
   private static final Set<String> OF_CLUSTER =
@@ -145,6 +160,10 @@ record Changes(
     if (path.equals("topic/delete") && query.isTrue("name_only")) { // only its name is left
       return inRegistry(user, method, target, body);
     }
+    if (BY_NODE.contains(path) && query.find("node").isPresent()) {
+      Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
+      return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
+    }
     List<Node> topicNodes = nodes.of(topic);
     if (path.equals("topic/delete") || path.equals("channel/delete")) {
       // The registry goes first, so that it stops sending consumers to a node that is deleting.
@@ -157,10 +176,6 @@ record Changes(
     }
     if (OF_SETTINGS.contains(path)) {
       return configure(topicNodes, user, method, path, body);
-    }
-    if (BY_ID.contains(path) && query.find("node").isPresent()) {
-      Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
-      return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
     }
     // Of the messages that have the ID on different nodes, the timestamp selects one.
     boolean isRequeueById = path.equals("channel/requeue") && query.find("id").isPresent();
