@@ -47,11 +47,6 @@ final class ShellWords {
     return lines;
   }
 
-  /** The words of all commands in a text; see {@link #lines}. */
-  static List<String> split(String text) {
-    return lines(text).stream().flatMap(line -> line.words().stream()).toList();
-  }
-
   private List<String> words() {
     List<String> words = new ArrayList<>();
     for (char c = peek(); c != '\n'; c = peek()) {

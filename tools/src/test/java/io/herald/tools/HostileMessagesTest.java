@@ -170,7 +170,7 @@ class HostileMessagesTest {
             .replace("URL", "http://127.0.0.1:" + server.getAddress().getPort())
             .replace("UDP", "127.0.0.1:" + datagrams.getLocalPort());
     return PipeText.parse(
-        new CommandLine(new PipeCommand(System.err)), ShellWords.split("from stdin " + line));
+        new CommandLine(new PipeCommand(System.err)), Words.of("from stdin " + line));
   }
 
   private List<Step> steps(String text) throws IOException {

@@ -193,7 +193,7 @@ class PipeFileTest {
                         "from topic shop --channel=search to null",
                         "from files x to stdout",
                         "from files x to null")
-                    .map(ShellWords::split)
+                    .map(Words::of)
                     .toList()))
         .containsExactly("from topic shop");
   }
@@ -202,7 +202,7 @@ class PipeFileTest {
   void secretsAreNotLogged() {
     assertThat(
             PipeFile.shown(
-                ShellWords.split(
+                Words.of(
                     "from topic a --consumer-opt=auth_secret,s3cret to elasticsearch --user=me:s3cret"
                         + " --api-key @/etc/key --header 'Authorization: Bearer s3cret' --url=x"
                         + " --url=https://h/s3cret --url https://h?k=s3cret")))

@@ -22,7 +22,7 @@ import picocli.CommandLine.ParameterException;
 class PipeTextTest {
   private static PipeText parse(String line) {
     CommandLine command = PartOptions.commandLine(new PipeCommand(System.err));
-    return PipeText.parse(command, ShellWords.split(line));
+    return PipeText.parse(command, Words.of(line));
   }
 
   @Test
@@ -104,10 +104,10 @@ class PipeTextTest {
 
   @Test
   void eachPartExplainsItself() {
-    assertThat(PipeText.help(ShellWords.split("from files --help")))
+    assertThat(PipeText.help(Words.of("from files --help")))
         .contains("herald pipe … from files", "--positions=FILE");
-    assertThat(PipeText.help(ShellWords.split("from stdin then limit --help"))).contains("RATE");
-    assertThat(PipeText.help(ShellWords.split("from stdin to --help")))
+    assertThat(PipeText.help(Words.of("from stdin then limit --help"))).contains("RATE");
+    assertThat(PipeText.help(Words.of("from stdin to --help")))
         .contains("stdout", "kafka", "null");
   }
 

@@ -20,7 +20,7 @@ class ShellWordsFuzzTest extends FuzzTarget {
   protected boolean check(byte[] input) {
     List<String> words;
     try {
-      words = ShellWords.split(new String(input, UTF_8));
+      words = Words.of(new String(input, UTF_8));
     } catch (IllegalArgumentException invalid) {
       assertThat(invalid).hasMessageMatching("(?s)[1-9]\\d*: .+");
       return false;
@@ -29,7 +29,7 @@ class ShellWordsFuzzTest extends FuzzTarget {
         words.stream()
             .map(word -> "'" + word.replace("'", "'\\''") + "'")
             .collect(Collectors.joining(" "));
-    assertThat(ShellWords.split(quoted)).isEqualTo(words);
+    assertThat(Words.of(quoted)).isEqualTo(words);
     return !words.isEmpty();
   }
 }

@@ -16,13 +16,13 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ShellWordsTest {
   @Test
   void doubleQuotesKeepTheBackslashesOfARegex() {
-    assertThat(ShellWords.split("--match=\" 5\\d\\d$|^\\\"\\$\\\\\" '$a\\' \\*.log ''"))
+    assertThat(Words.of("--match=\" 5\\d\\d$|^\\\"\\$\\\\\" '$a\\' \\*.log ''"))
         .containsExactly("--match= 5\\d\\d$|^\"$\\", "$a\\", "*.log", "");
   }
 
   @Test
   void placeholdersNeedNoQuotes() {
-    assertThat(ShellWords.split("--index <TOPIC>.<SHORT_HOST><REV>"))
+    assertThat(Words.of("--index <TOPIC>.<SHORT_HOST><REV>"))
         .containsExactly("--index", "<TOPIC>.<SHORT_HOST><REV>");
   }
 
