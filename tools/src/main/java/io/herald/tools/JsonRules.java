@@ -68,12 +68,21 @@ final class JsonRules implements Step {
 
   @Override
   public void start() {
+    field =
+        key(
+            field,
+            "[,=]",
+            "--require-json-field takes one key; put its value in --require-json-value");
+    kept.replaceAll(
+        name -> key(name, ",", "--whitelist-json-field takes one key; repeat it for more"));
+  }
+
+  /** A separator is part of the key only after a backslash, which is removed. */
+  private static String key(String text, String separator, String problem) {
     require(
-        !field.matches(".*[,=].*"),
-        "--require-json-field takes one key; put its value in --require-json-value");
-    require(
-        kept.stream().noneMatch(name -> name.contains(",")),
-        "--whitelist-json-field takes one key; repeat it for more");
+        !text.matches(".*(?<!\\\\)" + separator + ".*"),
+        problem + ", or write \\ before a separator that is part of the key");
+    return text.replaceAll("\\\\(" + separator + ")", "$1");
   }
 
   @Override

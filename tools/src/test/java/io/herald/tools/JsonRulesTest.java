@@ -16,6 +16,16 @@ class JsonRulesTest {
     assertThatThrownBy(rules::start).hasMessageContaining("repeat it");
   }
 
+  @Test
+  void aBackslashMakesASeparatorPartOfAKey() {
+    String[] options = {"--whitelist-json-field=a\\,b", "--require-json-field=c\\=d"};
+    JsonRules rules = CommandLine.populateCommand(new JsonRules(), options);
+    rules.start();
+    byte[] body = "{\"a,b\":1,\"c=d\":2}".getBytes(UTF_8);
+    assertThat(rules.apply(new Item("t", "0", 0, 1, body, Receipt.NONE)).map(Item::text))
+        .contains("{\"a,b\":1}");
+  }
+
   /** If the rules threw an exception, the message would stop the copy on every delivery. */
   @Test
   void aNumberThatIsTooLargeForADoubleIsCopied() {

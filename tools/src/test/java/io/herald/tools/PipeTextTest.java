@@ -48,6 +48,10 @@ class PipeTextTest {
         .hasMessage("elasticsearch: unknown option --ulr=http://search:9200");
     assertThatThrownBy(() -> parse("from stdin then limit 1 from stdin to stdout"))
         .hasMessageContaining("but found: from");
+    assertThatThrownBy(parse("from topic --topic-pattern=a,b to null")::check)
+        .hasMessageContaining("separate alternatives with |");
+    assertThatCode(parse("from topic --topic-pattern='a{1,2}' to null")::check)
+        .doesNotThrowAnyException();
   }
 
   /** Fails for a new part with TLS options until it has a line here. */
@@ -107,8 +111,7 @@ class PipeTextTest {
     assertThat(PipeText.help(Words.of("from files --help")))
         .contains("herald pipe … from files", "--positions=FILE");
     assertThat(PipeText.help(Words.of("from stdin then limit --help"))).contains("RATE");
-    assertThat(PipeText.help(Words.of("from stdin to --help")))
-        .contains("stdout", "kafka", "null");
+    assertThat(PipeText.help(Words.of("from stdin to --help"))).contains("stdout", "kafka", "null");
   }
 
   @Test

@@ -8,25 +8,24 @@ import java.util.regex.Pattern;
  * @param value the text that the field must have; null if it only has to exist
  */
 public record FieldCondition(JsonPath path, String value) {
-  /**
-   * The rest of == or =~, quotes or spaces around the value, a list, a wildcard or a second
-   * condition.
-   */
+  /** The rest of == or =~, quotes or spaces around the value, a list or a wildcard. */
   private static final Pattern SYNTAX =
-      Pattern.compile(
-          "(?s)[=~<>\\h].*|['\"‘“].*['\"’”]|[\\w.-]++(?:[,|][\\w.-]++)++|[\\w.-]++\\*"
-              + "|[^=]*(?:,|&&|\\|\\|| (?i:and|or) ) ?[\\w.-]++!?=.*");
+      Pattern.compile("(?s)[=~<>\\h].*|['\"‘“].*['\"’”]|[\\w.-]++(?:[,|][\\w.-]++)++|[\\w.-]++\\*");
+
+  /** A comparison that would become part of a pointer's last name. */
+  private static final Pattern OPERATOR =
+      Pattern.compile("(?s)[^=]*(?<!~)(?:[!<>\\h]=.*|[<>]\\h*+\\d[^=]*+)");
 
   /**
-   * Parses a condition. After a JSON Pointer, every value is taken literally.
+   * Parses a condition. After a JSON Pointer, every {@link SingleValue} is taken literally.
    *
    * @throws IllegalArgumentException if it seems to use an operator or a list, because the literal
    *     text would silently match nothing
    */
   public static FieldCondition parse(String text) {
     String[] parts = text.split("=", 2);
-    JsonPath path = JsonPath.parse(parts[0]);
-    String value = parts.length == 1 ? null : parts[1];
+    JsonPath path = pathIn(text);
+    String value = parts.length == 1 ? null : SingleValue.parse(parts[0], parts[1]);
     boolean isSyntax = value == null ? text.matches(".*[: ].*") : SYNTAX.matcher(value).matches();
     if (isSyntax && !text.startsWith("/")) {
       throw new IllegalArgumentException(
@@ -35,5 +34,17 @@ public record FieldCondition(JsonPath path, String value) {
               .formatted(Printable.of(text), Printable.of(path.pointer())));
     }
     return new FieldCondition(path, value);
+  }
+
+  /** The path before the first =. Throws IllegalArgumentException for any other operator. */
+  public static JsonPath pathIn(String condition) {
+    JsonPath path = JsonPath.parse(condition.split("=", 2)[0]);
+    if (OPERATOR.matcher(condition).matches()) {
+      throw new IllegalArgumentException(
+          ("'%s' is ambiguous: the only operator is =, without spaces; if a !, <, > or space is"
+                  + " part of the name, write ~ before it")
+              .formatted(Printable.of(condition)));
+    }
+    return path;
   }
 }

@@ -19,7 +19,13 @@ class FieldConditionTest {
         "name=Doe, John;      /name;        Doe, John",
         "dc:id=YQ==;          /dc:id;       YQ==",
         "dn=cn=a,ou=b;        /dn;          cn=a,ou=b",
-        "/a,b!==error,warn;   /a,b!;        =error,warn"
+        "/a,b~!==error,warn;  /a,b!;        =error,warn",
+        "/a~,/~*/n~>5;        /a,/*/n>5;",
+        "/<b>x=1;             /<b>x;        1",
+        "a=x,b\\=y;           /a;           x,b=y",
+        "a=x,b\\\\=y;         /a;           x,b\\=y",
+        "a=x\\=y;             /a;           x\\=y",
+        "call=f(x, n=2);      /call;        f(x, n=2)"
       })
   void aConditionIsANameAndAValue(String text, String pointer, String value) {
     assertThat(FieldCondition.parse(text).path().pointer()).isEqualTo(pointer);
@@ -29,8 +35,6 @@ class FieldConditionTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "level=error&&n=2",
-        "level=error AND n=2",
         "level=err*",
         "level!=info",
         "level==error",
@@ -46,7 +50,6 @@ class FieldConditionTest {
         "a,b",
         "level=error,warn",
         "level=error|warn",
-        "level=error,site=a",
         "level=\"error\"",
         "pass*"
       })
@@ -54,5 +57,29 @@ class FieldConditionTest {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> FieldCondition.parse(text))
         .withMessageContaining("JSON Pointer: /");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiterString = " -> ",
+      value = {
+        "a=x,b=y -> second NAME=VALUE",
+        "a=x&&b=y -> second NAME=VALUE",
+        "a=x AND b != y -> second NAME=VALUE",
+        "a=x|b=y -> second NAME=VALUE",
+        "/a=x,b=y -> second NAME=VALUE",
+        "/a=x, /b/c>=2 -> second NAME=VALUE",
+        "/a!=x -> write ~ before it",
+        "/a>=1 -> write ~ before it",
+        "/a<1 -> write ~ before it",
+        "/a = x -> write ~ before it",
+        "/a,/b -> JSON Pointer: /a~,/b",
+        "/a /b=x -> JSON Pointer: /a~ /b",
+        "/users/*/id=1 -> JSON Pointer: /users/~*/id"
+      })
+  void aPointerOrASecondConditionHidesNoMistake(String text, String advice) {
+    assertThatIllegalArgumentException()
+        .isThrownBy(() -> FieldCondition.parse(text))
+        .withMessageContaining(advice);
   }
 }

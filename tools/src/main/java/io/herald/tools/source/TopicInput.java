@@ -225,6 +225,9 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
     require(
         pattern == null || from.usesServer() || !from.lookups().isEmpty(),
         "--topic-pattern needs --lookupd-http-address");
+    require(
+        pattern == null || !pattern.pattern().matches("[^{\\[]*,.*"),
+        "--topic-pattern has a comma, which no topic name has; separate alternatives with |");
     for (String topic : topics()) {
       require(TopicName.isValid(topic), "--topic " + topic + " is invalid");
     }

@@ -2,8 +2,11 @@ package io.herald.tools.step;
 
 import static io.herald.tools.pipe.PartOptions.require;
 
+import com.fasterxml.jackson.core.JsonPointer;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.common.net.HostName;
+import io.herald.common.text.JsonPath;
+import io.herald.common.text.SingleValue;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.LinkedHashMap;
@@ -54,21 +57,35 @@ public final class AddStep implements Step {
       names = "--field",
       paramLabel = "NAME=VALUE",
       description = "Add a field with a fixed value; repeatable.")
+  private final Map<String, String> given = new LinkedHashMap<>();
+
   private final Map<String, String> fields = new LinkedHashMap<>();
 
   @Override
   public void start() {
-    fields.forEach(
-        (name, value) ->
-            require(
-                !name.matches(".*,.*| .*|.* ") && !value.matches("[^=]*, ?[\\w.-]+=.*"),
-                "add: --field takes one NAME=VALUE, without spaces around =; repeat it for more"));
+    given.forEach((name, value) -> fields.put(key(name), SingleValue.parse(name, value)));
     if (hostField != null) {
-      fields.put(hostField, HostName.get());
+      fields.put(key(hostField), HostName.get());
     }
+    timeField = timeField == null ? null : key(timeField);
+    topicField = topicField == null ? null : key(topicField);
+    keyField = keyField == null ? null : key(keyField);
     require(
         !fields.isEmpty() || timeField != null || topicField != null || keyField != null,
         "add: --host, --time, --topic, --key or --field required");
+  }
+
+  /** The top-level key that a name or a JSON Pointer stands for. */
+  private static String key(String name) {
+    if (name.startsWith("/")) {
+      require(name.lastIndexOf('/') == 0, "add: " + name + " is not a top-level field");
+      return JsonPointer.compile(JsonPath.parse(name).pointer()).getMatchingProperty();
+    }
+    require(
+        !name.matches(".*,.*| .*|.* "),
+        "add: '%s' must name one field; for a comma or an outer space, write it as a JSON Pointer"
+            .formatted(name));
+    return name;
   }
 
   @Override

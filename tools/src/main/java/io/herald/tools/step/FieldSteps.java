@@ -1,12 +1,9 @@
 package io.herald.tools.step;
 
-import static io.herald.tools.pipe.PartOptions.require;
-
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -15,25 +12,6 @@ import picocli.CommandLine.Parameters;
 /** Steps that select fields of JSON messages. */
 public final class FieldSteps {
   private FieldSteps() {}
-
-  /** Commas separate fields, except within a JSON Pointer, which ends only at the next one. */
-  private static List<JsonPath> paths(List<String> words) {
-    List<JsonPath> paths = new ArrayList<>();
-    for (String word : words) {
-      for (String name : word.split(word.startsWith("/") ? ", *(?=/|$)" : " *, *", -1)) {
-        if (!name.isEmpty()) {
-          JsonPath path = JsonPath.parse(name);
-          require(
-              name.startsWith("/") || !name.matches(".*\\h.*"),
-              "'%s' is ambiguous: separate fields with commas, or write '%s' for one field"
-                  .formatted(name, path.pointer()));
-          paths.add(path);
-        }
-      }
-    }
-    require(!paths.isEmpty(), "keep and drop need at least one field");
-    return paths;
-  }
 
   /** Keeps only some fields of JSON messages. */
   @Command(name = "keep", description = "Keep only some fields of JSON messages.")
@@ -45,18 +23,18 @@ public final class FieldSteps {
             "Fields to keep, separated by spaces or commas; http.status is a nested field.")
     private List<String> words;
 
-    private List<JsonPath> fields;
+    private FieldList fields;
 
     @Override
     public void start() {
-      fields = paths(words);
+      fields = new FieldList(words);
     }
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
-      ObjectNode whole = JsonBody.require(item);
+      ObjectNode whole = fields.objectIn(item);
       ObjectNode kept = JsonBody.empty();
-      for (JsonPath field : fields) {
+      for (JsonPath field : fields.paths()) {
         field.copy(whole, kept);
       }
       return Optional.of(item.withBody(JsonBody.bytes(kept)));
@@ -73,17 +51,17 @@ public final class FieldSteps {
             "Fields to remove, separated by spaces or commas; user.email is a nested field.")
     private List<String> words;
 
-    private List<JsonPath> fields;
+    private FieldList fields;
 
     @Override
     public void start() {
-      fields = paths(words);
+      fields = new FieldList(words);
     }
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
-      ObjectNode object = JsonBody.require(item);
-      for (JsonPath field : fields) {
+      ObjectNode object = fields.objectIn(item);
+      for (JsonPath field : fields.paths()) {
         field.remove(object);
       }
       return Optional.of(item.withBody(JsonBody.bytes(object)));

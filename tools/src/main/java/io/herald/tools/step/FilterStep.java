@@ -9,6 +9,7 @@ import com.google.re2j.PatternSyntaxException;
 import io.herald.common.text.FieldCondition;
 import io.herald.common.text.JsonPath;
 import io.herald.common.text.RegexSet;
+import io.herald.common.text.SingleValue;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.ArrayList;
@@ -70,20 +71,29 @@ public final class FilterStep implements Step {
               : object -> condition.value().equals(path.text(object)));
     }
     for (String condition : fieldMatches) {
-      int equals = condition.indexOf('=');
-      require(equals > 0, "filter: --field-match " + condition + " is not NAME=REGEX");
-      JsonPath path = JsonPath.parse(condition.substring(0, equals));
-      require(
-          condition.startsWith("/") || !condition.matches("[^=]*=[=~].*"),
-          "filter: --field-match " + condition + " must have = alone; escape a literal ~ or =");
+      Pattern pattern = pattern(regexIn(condition));
+      JsonPath path = FieldCondition.pathIn(condition);
       paths.add(path);
-      Pattern pattern = pattern(condition.substring(equals + 1));
       ofObject.add(
           object -> {
             String text = path.text(object);
             return text != null && pattern.matcher(text).find();
           });
     }
+  }
+
+  /** Rejects what is valid as a regex, but would silently match nothing that its author meant. */
+  private static String regexIn(String condition) {
+    String option = "filter: --field-match " + condition;
+    String[] parts = condition.split("=", 2);
+    require(parts.length == 2 && !parts[0].isEmpty(), option + " is not NAME=REGEX");
+    String regex = parts[1];
+    var unused = SingleValue.parse(parts[0], regex); // RE2 reads the backslash itself
+    require(!regex.matches("[=~].*"), option + " must have = alone; escape a literal ~ or =");
+    require(
+        !regex.matches("\\^?\\(?[\\w.-]++(,[\\w.-]++)++\\)?\\$?"),
+        option + " is ambiguous: separate alternatives with |, or write \\, for a comma");
+    return regex;
   }
 
   private static Pattern pattern(String regex) {

@@ -1,5 +1,7 @@
 package io.herald.tools.step;
 
+import static io.herald.tools.pipe.PartOptions.require;
+
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.google.re2j.Matcher;
 import com.google.re2j.Pattern;
@@ -36,6 +38,9 @@ public final class TopicStep implements Step {
 
   @Override
   public void start() {
+    require(
+        pattern == null || !pattern.pattern().matches("[^{\\[]*,.*"),
+        "topic: --match has a comma, which no topic name has; separate alternatives with |");
     name.fields().forEach(field -> paths.put(field, JsonPath.parse(field)));
   }
 

@@ -173,7 +173,8 @@ class StepsTest {
 
   @Test
   void otherListsAndOperatorsAreRejected() {
-    for (String word : new String[] {"a b", "a;b", "user.{a,b}", "pass*", "“a”"}) {
+    for (String word :
+        new String[] {"a b", "a;b", "user.{a,b}", "pass*", "“a”", "/a /b", "/a;/b", "/a/*/b"}) {
       assertThatThrownBy(() -> step(new DropStep(), word)).hasMessageContaining("/");
     }
     assertThatThrownBy(() -> step(new FilterStep(), "--field=level!=info"))
@@ -181,7 +182,61 @@ class StepsTest {
     assertThatThrownBy(() -> step(new FilterStep(), "--field-match=level=~err"))
         .hasMessageContaining("= alone");
     assertThatThrownBy(() -> step(new AddStep(), "--field=site=a,env=b"))
-        .hasMessageContaining("repeat it");
+        .hasMessageContaining("second NAME=VALUE");
+    assertThatThrownBy(() -> step(new AddStep(), "--field=/a/b=x"))
+        .hasMessageContaining("not a top-level field");
+    assertThatThrownBy(() -> step(new TopicStep(), "all", "--match=orders,refunds"))
+        .hasMessageContaining("separate alternatives with |");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '#',
+      textBlock =
+          """
+          /password,card      # {"password":1,"card":2}
+          /password, card     # {"card":2}
+          /password;card      # {"password":1}
+          /user/password,card # {"user":[{"card":2}]}
+          /pin,user.email     # {"user":{"email":1}}
+          /pin,user.email     # {"user.email":1}
+          """)
+  void aPointerThatMayBeAListPassesNoneOfItsFields(String word, String body) throws Exception {
+    for (Step step : List.of(step(new DropStep(), word), step(new KeepStep(), word))) {
+      assertThatThrownBy(() -> step.apply(item(body)))
+          .isInstanceOf(RejectedException.class)
+          .hasMessageContaining("give each field as a separate word");
+    }
+  }
+
+  @Test
+  void aPointerCanNameAnyKey() throws Exception {
+    assertThat(changed(step(new DropStep(), "/a,b"), "{\"c\":1}")).isEqualTo("{\"c\":1}");
+    assertThat(changed(step(new DropStep(), "/a~,b"), "{\"a\":1}")).isEqualTo("{\"a\":1}");
+    assertThat(changed(step(new DropStep(), "/a~,/~*,/b"), "{\"a,\":{\"*\":1,\"c\":2},\"b\":3}"))
+        .isEqualTo("{\"a,\":{\"c\":2}}");
+    assertThat(changed(step(new AddStep(), "--field=/a,b=x,c\\=y", "--topic=/t"), "{}"))
+        .isEqualTo("{\"t\":\"orders\",\"a,b\":\"x,c=y\"}");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '#',
+      textBlock =
+          """
+          a=x,b=y         # a=x,b\\=y      # x,b=y   # second NAME=VALUE
+          /a=^(x|z),/b=y  # /a=(z,/b=y)    # z,/b=y  # second NAME=VALUE
+          a=x|b=y         # a=(x|b=y)      # b=y     # second NAME=VALUE
+          a=x,y           # a=x\\,y        # x,y     # separate alternatives with |
+          /a=~x           # /a=\\~x        # ~x      # = alone
+          /a!=x           # /a=x{1,2}      # x       # write ~ before it
+          """)
+  void aRegexThatLooksLikeOtherSyntaxMustBeMarked(
+      String ambiguous, String marked, String value, String advice) throws Exception {
+    assertThatThrownBy(() -> step(new FilterStep(), "--field-match=" + ambiguous))
+        .hasMessageContaining(advice);
+    Item item = item("{\"a\":\"" + value + "\"}");
+    assertThat(step(new FilterStep(), "--field-match=" + marked).apply(item)).contains(item);
   }
 
   private static Item latin(String body) {
