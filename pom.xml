@@ -94,6 +94,7 @@
     <uplot.version>1.6.30</uplot.version>
     <prometheus.version>1.10.0</prometheus.version>
     <kafka.version>4.4.0</kafka.version>
+    <cron-utils.version>9.2.1</cron-utils.version>
     <lz4.version>1.14.1</lz4.version>
     <cloudevents.version>4.0.1</cloudevents.version>
     <opentelemetry.version>1.66.0</opentelemetry.version>
@@ -321,6 +322,11 @@
         <groupId>org.apache.kafka</groupId>
         <artifactId>kafka-clients</artifactId>
         <version>${kafka.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>com.cronutils</groupId>
+        <artifactId>cron-utils</artifactId>
+        <version>${cron-utils.version}</version>
       </dependency>
       <!-- For kafka-clients: the maintained fork of org.lz4:lz4-java. -->
       <dependency>

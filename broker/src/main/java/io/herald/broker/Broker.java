@@ -34,8 +34,8 @@ public interface Broker {
    * @param key partition key, which is stored with the messages. Messages with the same key go to
    *     the same partition. If empty, an ordered topic uses its first partition, and other topics
    *     choose by deduplication key, or use any partition if there is none
-   * @param bodies at least one; each has at least one byte
-   * @param deferMillis delivery delay; 0 = none
+   * @param bodies each has at least one byte; none only if the metadata has a marker
+   * @param deferMillis delivery delay, which may be a result of {@code Deferrals.until}; 0 = none
    */
   CompletionStage<Published> publish(
       TopicName topic,
@@ -99,6 +99,18 @@ public interface Broker {
       TopicName topic, int partition, FramedMessages messages);
 
   /**
+   * Cancels the messages with a partition key that were published as deferred, in each channel that
+   * has never delivered them. The topic must exist. No rate limit applies.
+   *
+   * @param key a valid partition key
+   */
+  default CompletionStage<Done> cancel(
+      TopicName topic, String key, PublishMetadata metadata, Cancellation cancellation) {
+    return publish(topic, key, List.of(), 0, metadata.replacing(key), cancellation)
+        .thenApply(stored -> Done.getInstance());
+  }
+
+  /**
    * Creates the topic unless it exists.
    *
    * @param partitions number of partitions; 0 = the default-partitions setting
@@ -110,7 +122,7 @@ public interface Broker {
   /**
    * Adds partitions to the topic. Its consumers also receive from the new ones, and messages in
    * flight are not affected. Afterwards, messages with a key may go to a different partition,
-   * unless the topic or one of its channels is ordered.
+   * unless the topic or one of its channels is ordered, or the topic has deferred messages.
    *
    * @param partitions the new total, which must not be lower than the current one
    * @param remapsKeys whether to spread even ordered keys over all partitions

@@ -46,7 +46,6 @@ import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
-import io.herald.broker.request.Reconfiguration.ExpandTopic;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.shard.LoadMeter;
 import io.herald.broker.shard.Shards;
@@ -62,6 +61,7 @@ import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.leadership.TransferDamper;
 import io.herald.cluster.membership.ReplicaReport;
+import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.placement.LoadBalancer;
 import io.herald.cluster.routing.RemoteWatch;
@@ -71,6 +71,7 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
@@ -174,6 +175,7 @@ public final class LocalBroker implements Broker {
     this.settings = settings;
     this.stats = new BrokerStats(NodeClock.instant(), settings.broker().memQueueSize());
     this.store = store;
+    directory.usesFormat(FormatInUse.of(system));
     this.connections = new Connections(ClientMemory.ofThisProcess());
     this.reserve =
         new DiskReserve(
@@ -598,6 +600,9 @@ public final class LocalBroker implements Broker {
       long deferMillis,
       PublishMetadata metadata,
       Cancellation cancellation) {
+    if (bodies.isEmpty()) {
+      return publishMarker(topic, key, FramedMessages.of(bodies, 0, metadata), cancellation);
+    }
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
     return publisher.publish(
         topic,
@@ -606,6 +611,18 @@ public final class LocalBroker implements Broker {
         FramedMessages.of(bodies, deferMillis, keyed),
         Waiting.IMPOSSIBLE,
         cancellation);
+  }
+
+  /** Unlike a message, a marker does not create its topic: a misspelled name must be noticed. */
+  private CompletionStage<Published> publishMarker(
+      TopicName topic, String key, FramedMessages marker, Cancellation cancellation) {
+    Supplier<CompletionStage<Published>> publish =
+        () ->
+            publisher.publish(
+                topic, key, PartitionChoice.ANY, marker, Waiting.ADMITTED, cancellation);
+    return directory.find(topic) != null
+        ? publish.get()
+        : spec(topic).thenCompose(exists -> publish.get());
   }
 
   @Override
@@ -662,8 +679,7 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<Expanded> expandTopic(
       TopicName topic, int partitions, boolean remapsKeys) {
-    return ask(topic, new ExpandTopic(partitions, remapsKeys))
-        .thenApply(results -> results.as(Expanded.class).get(0));
+    return new Expansion(this, topic, partitions, remapsKeys).run(directory.has(DataFormat.V8));
   }
 
   @Override
@@ -697,7 +713,9 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<PartitionResults> ask(
       TopicName topic, TopicRequest request, Cancellation cancellation) {
-    if (request.isConditional()) {
+    if (!directory.has(request.format())) {
+      return CompletableFuture.failedFuture(BrokerException.needs(request.format()));
+    } else if (request.isConditional()) {
       return topicRequests.changeWhileAwaited(
           cancellation, (step, replyTo) -> new TopicsProtocol.Ask(topic, request, step, replyTo));
     } else if (request.isChange()) {

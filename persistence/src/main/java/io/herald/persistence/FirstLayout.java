@@ -157,6 +157,7 @@ final class FirstLayout {
             0,
             UNKNOWN_MILLIS,
             UNKNOWN_MILLIS,
-            read.audiences());
+            read.audiences(),
+            read.marks());
   }
 }

@@ -64,6 +64,9 @@ public final class ChannelProtocol {
    */
   public record Foreign(OffsetRanges offsets) implements Command {}
 
+  /** Markers for these partition keys have been stored, and are in the channel's CanceledKeys. */
+  public record KeysCanceled(List<String> partitionKeys) implements Command {}
+
   /** Requests the set of messages that the channel still needs. */
   public record GetNeeded(ActorRef<NeededMessages> replyTo) implements Command {}
 

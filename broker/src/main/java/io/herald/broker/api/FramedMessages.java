@@ -68,11 +68,21 @@ public record FramedMessages(
 
   /**
    * Whether these messages belong in the topic's partition for low-priority messages. Priority
-   * headers are ignored for dead letters and redriven messages, which have no publisher.
+   * headers are ignored for dead letters and redriven messages, which have no publisher. Deferred
+   * messages with a key stay in the key's partition, where a marker can cancel them.
    */
   public boolean isLowPriority(OpenTopic topic) {
+    if (!metadata.marks().isEmpty()
+        || (deferrals.size() > 0 && !metadata.headers().keys().isEmpty())) {
+      return false;
+    }
     return isForOverflow
         || (!metadata.publisher().isEmpty() && topic.isLowPriority(metadata.headers(), count));
+  }
+
+  /** Whether a partition needs data format 8 to store these messages. */
+  public boolean needsFormat8() {
+    return !metadata.marks().isEmpty() || deferrals.hasAbsoluteDelay();
   }
 
   /** What these messages would consume of their topic's publish limit. */

@@ -27,7 +27,7 @@ public final class PartitionProtocol {
    *
    * @param token identifies this append in the reply
    * @param frames complete frames without ID and timestamp; must not be modified afterward
-   * @param count number of messages, at least 1
+   * @param count number of messages; 0 only if the metadata has markers
    * @param deferrals the deferred messages by index in this append, starting at 0. They have delays
    *     in milliseconds, from which the partition's node calculates due times with its own clock
    * @param target {@link AppendTarget#DIRECT}, unless the append has a deduplication key and the
@@ -61,7 +61,12 @@ public final class PartitionProtocol {
      * for room in that dead-letter topic.
      */
     public boolean isRedriven() {
-      return metadata.audience().isPresent();
+      return isInternal() && metadata.audience().isPresent();
+    }
+
+    /** Whether the topic's size limit does not apply. Markers take none of its room. */
+    public boolean ignoresSizeLimit() {
+      return isRedriven() || count == 0;
     }
 
     public boolean isDeadLetter() {
@@ -70,7 +75,7 @@ public final class PartitionProtocol {
 
     /** Approximate memory usage. */
     public int sizeBytes() {
-      return frames.length + metadata.headers().sizeBytes();
+      return frames.length + metadata.headers().sizeBytes() + metadata.marks().sizeBytes();
     }
 
     /** Replies that nothing was stored, and that the publisher may look up the topic and retry. */

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.TopicOrPartition;
+import io.herald.common.format.DataFormat;
 import io.herald.config.TopicSettings;
 import io.herald.config.TopicSettings.WhenLimited;
 import io.herald.persistence.topic.TopicSpec;
@@ -18,6 +19,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The open topics of this node. Connections use it to find partitions without sending a message to
@@ -31,6 +33,7 @@ public final class TopicDirectory {
   private volatile ActorRef<TopicsProtocol.Command> opener;
   private volatile Function<TopicOrPartition, Optional<String>> unavailable =
       key -> Optional.empty();
+  private volatile Supplier<DataFormat> format = () -> DataFormat.OLDEST;
   private volatile boolean isDraining;
   private volatile String rejection; // null while clients may publish
 
@@ -161,6 +164,15 @@ public final class TopicDirectory {
   /** Why partitions on this node reject publishes from clients; null if they accept them. */
   public String rejection() {
     return rejection;
+  }
+
+  public void usesFormat(Supplier<DataFormat> inUse) {
+    format = inUse;
+  }
+
+  /** Whether this node may send what a data format has added. */
+  public boolean has(DataFormat needed) {
+    return format.get().isAtLeast(needed);
   }
 
   public Freeze freeze() {

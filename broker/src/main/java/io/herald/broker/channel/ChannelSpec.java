@@ -1,5 +1,6 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.protocol.name.ChannelName;
@@ -13,6 +14,7 @@ import io.herald.protocol.name.ChannelName;
  * @param isVolatile whether its progress is kept only in memory
  * @param isOrdered whether its topic is ordered, which makes partition order the default
  * @param restores the gaps in the offsets that restoring from a backup has left
+ * @param canceled the partition's markers, which it keeps up to date
  */
 public record ChannelSpec(
     PartitionId partition,
@@ -22,7 +24,30 @@ public record ChannelSpec(
     boolean isNew,
     boolean isVolatile,
     boolean isOrdered,
-    Restores restores) {
+    Restores restores,
+    CanceledKeys canceled) {
+
+  /** A channel of a partition without markers. */
+  public ChannelSpec(
+      PartitionId partition,
+      ChannelName name,
+      long startOffset,
+      long replayedTo,
+      boolean isNew,
+      boolean isVolatile,
+      boolean isOrdered,
+      Restores restores) {
+    this(
+        partition,
+        name,
+        startOffset,
+        replayedTo,
+        isNew,
+        isVolatile,
+        isOrdered,
+        restores,
+        new CanceledKeys());
+  }
 
   /** The form used in log lines: {@code topic orders, channel billing, partition 0}. */
   @Override

@@ -24,6 +24,7 @@ import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.SendWindow;
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;
@@ -31,6 +32,8 @@ import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.PartitionUnavailable;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.Marks;
+import io.herald.protocol.message.Marks.Marker;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.PublishMetadata;
@@ -73,6 +76,7 @@ final class Publishing {
   private final Throttle throttle;
   private final AppendSender sender;
   private final boolean isStoreShared;
+  private final long deferMillisMax;
   private final SendWindow window = new SendWindow(WINDOW_BYTES_MIN);
   private PublishMetadata metadata;
   private ClientAuth auth = ClientAuth.NONE; // the identity currently in the metadata
@@ -119,6 +123,7 @@ final class Publishing {
     this.directory = context.directory();
     this.sender = new AppendSender(directory, context.topics(), connection, self.narrow());
     this.isStoreShared = context.isStoreShared();
+    this.deferMillisMax = context.settings().maxDeferTimeout().toMillis();
     this.connection = connection;
     this.self = self;
     this.outbound = outbound;
@@ -144,7 +149,27 @@ final class Publishing {
 
   /** Handles PUB, MPUB or DPUB. The body stays in the input until {@link #send}. */
   void accept(Publish command) {
-    accept(command, false);
+    PublishOptions options = command.options();
+    if ((options.atMillis() == 0 && !options.hasMarker()) || acceptsReminder(command)) {
+      accept(command, false);
+    }
+  }
+
+  /** Rejects a due time or a marker that cannot be stored now. */
+  private boolean acceptsReminder(Publish command) {
+    Optional<String> problem = command.options().atProblem(NodeClock.millis(), deferMillisMax);
+    if (problem.isEmpty() && directory.has(DataFormat.V8)) {
+      return true;
+    }
+    send(); // send earlier publishes first, or this rejection would fail them too
+    Ticket rejected = new Ticket(command.topic());
+    rejected.failed(
+        problem
+            .map(why -> new BrokerException(BrokerException.Reason.INVALID, "at: " + why))
+            .orElse(BrokerException.needs(DataFormat.V8)));
+    sender.failNext();
+    outbound.publish(rejected, problem.isPresent() ? ErrorCode.E_BAD_OPTION : command.failure());
+    return false;
   }
 
   private void accept(Publish command, boolean isRetry) {
@@ -152,7 +177,8 @@ final class Publishing {
       throttle.release();
       return;
     }
-    Verdict verdict = sender.hasFailed() ? Verdict.ADMIT : throttle.check(command, isRetry);
+    boolean isExempt = sender.hasFailed() || command.options().cancels();
+    Verdict verdict = isExempt ? Verdict.ADMIT : throttle.check(command, isRetry);
     if (verdict.kind() == Verdict.Kind.REJECT) {
       send(); // send earlier publishes first, or this rejection would fail them too
       reject(command, Reason.RATE_LIMITED, verdict.reason());
@@ -162,20 +188,23 @@ final class Publishing {
     if (verdict.kind() == Verdict.Kind.WAIT) {
       waitsFor = WaitsFor.LIMIT;
     } else {
-      collector = collector(command, verdict.kind() == Verdict.Kind.OVERFLOW);
+      collector =
+          collector(command, verdict.kind() == Verdict.Kind.OVERFLOW && !isReminder(command));
     }
     if (collector == null) {
       blocked = isRetry ? command : command.copied();
       return;
     }
     int first = collector.count;
-    collector.headers.add(command.headers(), first);
-    if (command.kind() == Publish.Kind.DPUB) {
-      collector.deferNext(command.delayMillis());
-    }
-    command.forEachBody(collector);
+    collector.add(command);
     collectedBytes += sizeBytes(command) + (first == 0 ? AppendSender.APPEND_BYTES : 0);
     answer(command, collector, first);
+  }
+
+  /** Whether the key serves to cancel, so that the publish must stay in the key's partition. */
+  private static boolean isReminder(Publish command) {
+    PublishOptions options = command.options();
+    return !options.partitionKey().isEmpty() && (options.hasMarker() || command.isDeferred());
   }
 
   /** Rejects the publish if its topic is open and lacks the partition that it names. */
@@ -200,6 +229,10 @@ final class Publishing {
   /** Queues the OK for a publish whose first message is at index {@code first} in its append. */
   private void answer(Publish command, Collector collector, int first) {
     ErrorCode failure = command.failure();
+    if (command.options().cancels()) {
+      outbound.publish(collector.ticket, failure); // there is no message ID
+      return;
+    }
     if (command.traceId().isPresent() && !wantsIds) {
       long traceId = command.traceId().getAsLong();
       outbound.publishTraced(collector.ticket, failure, first, traceId, command.count());
@@ -208,7 +241,7 @@ final class Publishing {
     boolean isUnordered = false;
     if (warnsUser && !command.options().partitionKey().isEmpty()) {
       OpenTopic topic = directory.find(command.topic());
-      isUnordered = topic != null && !topic.ordersByKey();
+      isUnordered = topic != null && !topic.ordersByKey() && !isReminder(command);
     }
     if (wantsIds || isUnordered) {
       outbound.publishDetailed(collector.ticket, failure, wantsIds ? first : -1, isUnordered);
@@ -310,15 +343,18 @@ final class Publishing {
               collector.count,
               collector.bodyBytes,
               collector.deferrals(),
-              collector.metadata.with(headers),
+              collector.metadata.with(headers).with(Marks.of(collector.markers)),
               collector.target,
               PartitionProtocol.Forwarder.NONE,
               self.narrow());
       sender.send(
           collector.destination, collector.topic, collector.partition, append, collector.ticket);
       FairScheduler.chargeActorTo(new ClientsOf(collector.destination.topic()));
-      stats.published(collector.destination.topic(), collector.count);
-      admission.sent(collector.destination.topic(), headers, collector.count, collector.bodyBytes);
+      if (collector.count > 0) {
+        stats.published(collector.destination.topic(), collector.count);
+        admission.sent(
+            collector.destination.topic(), headers, collector.count, collector.bodyBytes);
+      }
     }
     admission.endChunk();
     collectors.clear();
@@ -489,6 +525,7 @@ final class Publishing {
     private long[] delays = new long[0];
     private int deferredCount;
     private final Headers.Builder headers = new Headers.Builder();
+    private List<Marker> markers = List.of();
 
     Collector(
         Destination destination,
@@ -507,6 +544,18 @@ final class Publishing {
       this.partition = partition;
     }
 
+    void add(Publish command) {
+      headers.add(command.headers(), count);
+      if (command.options().hasMarker()) {
+        markers = markers.isEmpty() ? new ArrayList<>() : markers;
+        markers.add(new Marker(count, command.options().partitionKey()));
+      }
+      for (int n = 0; command.isDeferred() && n < command.count(); n++) {
+        defer(count + n, command.options().delayMillis(command.delayMillis()));
+      }
+      command.forEachBody(this);
+    }
+
     /** Adds a message. All bodies of one chunk are in the same array. */
     @Override
     public void body(byte[] source, int from, int length) {
@@ -521,13 +570,13 @@ final class Publishing {
       bodyBytes += length;
     }
 
-    void deferNext(long delayMillis) {
+    private void defer(int index, long delayMillis) {
       if (deferredCount == delays.length) {
         int room = Math.max(8, 2 * deferredCount);
         deferredIndexes = Arrays.copyOf(deferredIndexes, room);
         delays = Arrays.copyOf(delays, room);
       }
-      deferredIndexes[deferredCount] = count;
+      deferredIndexes[deferredCount] = index;
       delays[deferredCount] = delayMillis;
       deferredCount++;
     }

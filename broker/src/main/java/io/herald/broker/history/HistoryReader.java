@@ -315,7 +315,8 @@ public final class HistoryReader {
   private Source<EventEnvelope, akka.NotUsed> events(ReadReply.Stored stored) {
     return new SegmentEvents(stored, journal)
         .events(archive)
-        .takeWhile(event -> batch(event).baseOffset() < stored.endOffset());
+        .takeWhile(event -> batch(event).baseOffset() < stored.endOffset())
+        .filter(event -> batch(event).count() > 0); // the others have only markers
   }
 
   private static MessageBatch batch(EventEnvelope envelope) {

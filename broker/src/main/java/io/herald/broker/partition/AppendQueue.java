@@ -10,6 +10,7 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.SendWindow;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.Marks;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -25,6 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * Queues appends while a batch is being written. All waiting appends form the next batch. An append
@@ -82,6 +84,12 @@ final class AppendQueue {
 
   private long grownBytes() {
     return Math.min(grownBytesMax, window.bytes());
+  }
+
+  /** Whether the occurrence of a schedule is waiting or being written. */
+  boolean hasOccurrences() {
+    return Stream.concat(waiting.stream(), writing.appends.stream())
+        .anyMatch(each -> !each.metadata().marks().occurrences().isEmpty());
   }
 
   /** The first append of the next batch; the queue must not be empty. */
@@ -229,6 +237,7 @@ final class AppendQueue {
     private Deferrals deferrals = Deferrals.NONE;
     private final Headers.Builder headers = new Headers.Builder();
     private int bytes;
+    private int markBytes;
     private long encodedBytesMax;
     private int count;
 
@@ -248,7 +257,7 @@ final class AppendQueue {
 
     /** An upper bound for an append's stored size. A header character takes up to three bytes. */
     private static long encodedBytesMax(Append append) {
-      long headerBytes = append.metadata().headers().sizeBytes();
+      long headerBytes = (long) append.sizeBytes() - append.frames().length;
       return append.frames().length + 3 * headerBytes + AppendSender.APPEND_BYTES;
     }
 
@@ -260,7 +269,7 @@ final class AppendQueue {
      */
     boolean takes(Append append, int bytesMax, long grownBytes) {
       boolean fits =
-          bytes + headers.sizeBytes() + append.sizeBytes() <= bytesMax
+          bytes + headers.sizeBytes() + markBytes + append.sizeBytes() <= bytesMax
               || encodedBytesMax + encodedBytesMax(append) <= grownBytes;
       return appends.isEmpty()
           || (fits
@@ -284,7 +293,10 @@ final class AppendQueue {
         audience = append.metadata().audience();
       }
       appends.add(append);
-      publishers.add(append.metadata().publisher(), append.count());
+      if (append.count() > 0) {
+        publishers.add(append.metadata().publisher(), append.count());
+      }
+      markBytes += append.metadata().marks().sizeBytes();
       deferrals = deferrals.and(append.deferrals().shifted(count));
       headers.add(append.metadata().headers(), count);
       bytes += append.frames().length;
@@ -315,7 +327,21 @@ final class AppendQueue {
                   publishers.build(),
                   dedupKeys(baseOffset, keptFrom),
                   audience,
-                  headers.build().shifted(baseOffset)));
+                  headers.build().shifted(baseOffset),
+                  marks(baseOffset)));
+    }
+
+    private Marks marks(long baseOffset) {
+      if (markBytes == 0) {
+        return Marks.NONE;
+      }
+      var all = new Marks.Builder();
+      long offset = baseOffset;
+      for (Append append : appends) {
+        all.add(append.metadata().marks(), offset);
+        offset += append.count();
+      }
+      return all.build();
     }
 
     private BatchMetadata.DedupKeys dedupKeys(long baseOffset, long keptFrom) {

@@ -34,6 +34,9 @@ final class AppendRules {
     String full = isEphemeral ? null : reserve.rejection(log.key);
     boolean fits = full == null || reserve.hasRoomForProgress(log.key, append, append.sizeBytes());
     String rejection = fits ? sizeRejection(append) : full;
+    if (rejection == null && !append.metadata().marks().isEmpty()) {
+      rejection = log.marks.rejection(append.metadata().marks());
+    }
     Optional<DedupKey> once = append.metadata().key();
     return rejection == null && once.isPresent() ? log.keys.rejection(once.get()) : rejection;
   }

@@ -43,6 +43,7 @@ import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentMarks;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicState;
@@ -73,10 +74,7 @@ final class PartitionLog {
    * segment writes all keys to the manifest again, and only a snapshot frees the older copies.
    */
   private static final SnapshotSchedule<ManifestEvent, ManifestState> SNAPSHOTS =
-      SnapshotSchedule.within(
-          200,
-          event ->
-              event instanceof ManifestEvent.PublishKeysKept kept ? 4L * kept.keys().size() : 0);
+      SnapshotSchedule.within(200, event -> 4L * keyCount(event));
 
   static final String UNREADABLE = "the message log cannot be read: the store is not responding";
 
@@ -97,6 +95,7 @@ final class PartitionLog {
   final KeptState<ManifestEvent, ManifestState> manifest;
   private final TailCache cache;
   final StoredKeys keys;
+  final StoredMarks marks;
   final AppendRules appendRules;
   private final LogCleaner cleaner;
   private final Tiering tiering;
@@ -126,6 +125,7 @@ final class PartitionLog {
   private SegmentState segmentState = SegmentState.EMPTY;
   private Audiences audiences = Audiences.NONE; // those of the manifest and the open segment
   private Audiences imported = Audiences.NONE; // see ImportedRanges
+  private TopicState topicState;
   private MessageBatch writing;
   private long tail;
   private boolean isDown = true;
@@ -192,10 +192,23 @@ final class PartitionLog {
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, leaderEpoch);
     this.keys = new StoredKeys(this, keyWindow);
+    this.marks = new StoredMarks(this);
+    this.topicState = topic;
     this.appendRules = new AppendRules(this);
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
+  }
+
+  private static int keyCount(ManifestEvent event) {
+    if (event instanceof ManifestEvent.MarksKept kept) {
+      return kept.marks().size();
+    }
+    return event instanceof ManifestEvent.PublishKeysKept kept ? kept.keys().size() : 0;
+  }
+
+  void topicChanged(TopicState topic) {
+    topicState = topic;
   }
 
   /** Applies the topic's settings; unset values fall back to the node's. */
@@ -392,6 +405,7 @@ final class PartitionLog {
     isResuming = false;
     Segment open = manifest.state().openSegment();
     tail = Math.max(isOpenSegmentMissing ? tail : 0, endOf(recovered));
+    marks.recovered();
     if (isOpenSegmentMissing) {
       var unused = auditor.missing(open);
       recoverLater();
@@ -403,6 +417,7 @@ final class PartitionLog {
       roll();
     } else {
       isDown = false;
+      marks.blocks.proceed();
     }
   }
 
@@ -421,6 +436,10 @@ final class PartitionLog {
     // A node that has just joined may not know the cluster's format yet.
     return format.get().isAtLeast(DataFormat.V6)
         || (latest != null && (latest.keyBlocks().next() > 0 || latest.waiting().isActive()));
+  }
+
+  boolean hasFormat(DataFormat needed) {
+    return format.get().isAtLeast(needed);
   }
 
   boolean isOpenSegmentMissing() {
@@ -526,6 +545,14 @@ final class PartitionLog {
     return segmentState.keys();
   }
 
+  SegmentMarks openMarks() {
+    return segmentState.marks();
+  }
+
+  long openLastDueMillis() {
+    return segmentState.lastDueMillis();
+  }
+
   void dropOpenKeysBelow(long offset) {
     if (openKeys().size() > 0 && openKeys().offset(0) < offset) {
       segmentState = segmentState.withKeysFrom(offset);
@@ -542,6 +569,7 @@ final class PartitionLog {
   void release() {
     cache.clear();
     keys.release();
+    marks.release();
     deferrals.release();
     tiering.stop();
   }
@@ -675,6 +703,7 @@ final class PartitionLog {
         && leaderEpoch.isValid()
         && pendingStages == 0
         && keys.isQuiet()
+        && marks.isQuiet()
         && !manifest.isWriting()
         && !manifest.isInDoubt()
         && !cleaner.isDeleting();
@@ -690,6 +719,7 @@ final class PartitionLog {
         || !isIdle()
         || pendingStages > 0
         || keys.isBusy()
+        || marks.blocks.isBusy()
         || manifest.isWriting()
         || manifest.isInDoubt()
         || cleaner.isDeleting();
@@ -791,19 +821,25 @@ final class PartitionLog {
     MessageBatch batch = writing;
     writing = null;
     segmentState = state;
+    int entries = state.keys().size() + state.marks().size();
     if (writer != null
         && (state.needsSnapshot(batch)
-            || (isShared && snapshots.takesTurn(lastSequenceNr, state.keys().size())))) {
+            || (isShared && snapshots.takesTurn(lastSequenceNr, entries)))) {
       var unused = saveSnapshot();
     }
     tail = batch.endOffset();
     audiences = audiences.with(batch);
     deferrals.add(batch);
-    if (isEphemeral || !isHeld) {
+    if (!batch.metadata().marks().isEmpty()) {
+      marks.written(batch.metadata().marks());
+    }
+    if (batch.count() > 0 && (isEphemeral || !isHeld)) {
       cache.add(batch);
       cachedSinceHousekeeping = true;
     }
-    if (!isEphemeral && (state.bytes() >= sealAtBytes || rollsAfterWrite)) {
+    boolean isFull =
+        state.bytes() >= sealAtBytes || state.marks().size() >= StoredMarks.SEGMENT_MARKS_MAX;
+    if (!isEphemeral && (isFull || rollsAfterWrite)) {
       roll();
     }
     return batch;
@@ -850,6 +886,7 @@ final class PartitionLog {
    */
   private List<ManifestEvent> rollEvents() {
     List<ManifestEvent> events = new ArrayList<>(compressionChange());
+    events.addAll(marks.sealEvents(topicState));
     long written = segmentState.bytes() == 0 ? NodeClock.millis() : segmentState.lastMillis();
     events.add(
         new ManifestEvent.SegmentSealed(
@@ -1010,6 +1047,7 @@ final class PartitionLog {
       return;
     }
     List<String> listed = new ArrayList<>(cursors);
+    listed.addAll(marks.blocks.persistenceIds());
     listed.addAll(hasFormat6() ? keys.persistenceIds() : List.of());
     new PartitionPurge(this, writer, replyTo).start(listed, hasSiblings(topic));
   }

@@ -29,6 +29,9 @@ final class Passivation {
     /** Whether the partition accepts appends, and has no append or request in progress. */
     boolean isQuiet();
 
+    /** When its schedules need it to be running, in epoch milliseconds. */
+    long nextScheduleMillis();
+
     /** Does the periodic work now; {@code then} runs once any compaction has ended. */
     void housekeep(Runnable then);
 
@@ -159,7 +162,7 @@ final class Passivation {
       return 0;
     }
     return Math.min(
-        channelsDue,
+        Math.min(channelsDue, partition.nextScheduleMillis()),
         Math.min(
             channels.nextWorkMillis(housekeptMillis), lifecycle.nextWorkMillis(housekeptMillis)));
   }

@@ -1,10 +1,7 @@
 package io.herald.broker.partition;
 
-import akka.actor.typed.ActorRef;
-import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.keeper.EventKeeper;
-import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.BrokerSettings;
@@ -40,8 +37,6 @@ final class StoredKeys {
 
   /** Between those limits, a block has this fraction of the keys, which are in memory twice. */
   private static final int BLOCKS_PER_WINDOW = 8;
-
-  private static final PublishKeysKept NO_KEYS = new PublishKeysKept(KeyLog.EMPTY);
 
   private final PartitionLog log;
   private final DedupWindow window;
@@ -268,19 +263,13 @@ final class StoredKeys {
 
   private void writeBlock(KeyLog keys) {
     if (keys.size() > 0) {
-      write(open(blocks().next(), (task, reply) -> {}), keys);
+      Runnable written =
+          () -> {
+            loadedTo = Math.max(loadedTo, keys.endOffset());
+            moveToManifest(blocks().with(keys));
+          };
+      open(blocks().next(), (task, reply) -> {}).write(keys, written);
     }
-  }
-
-  private void write(Task task, KeyLog keys) {
-    task.kept.persist(
-        List.of(new PublishKeysKept(keys)),
-        () -> {
-          task.end();
-          loadedTo = Math.max(loadedTo, keys.endOffset());
-          moveToManifest(blocks().with(keys));
-        },
-        () -> write(task, keys));
   }
 
   private void moveToManifest(KeyBlocks blocks) {
@@ -359,46 +348,10 @@ final class StoredKeys {
     memory.release();
   }
 
-  private Task open(long number, BiConsumer<Task, EventKeeper.Reply<PublishKeysKept>> replied) {
+  private KeyBlock open(
+      long number, BiConsumer<KeyBlock, EventKeeper.Reply<PublishKeysKept>> replied) {
     tasks++;
-    return new Task(log.id.keysPersistenceId(number), replied);
-  }
-
-  /** One read or write of a block's log. */
-  private final class Task {
-    private final ActorRef<EventKeeper.Command<PublishKeysKept>> keeper;
-    final KeptState<PublishKeysKept, PublishKeysKept> kept;
-    private boolean hasEnded;
-
-    Task(String persistenceId, BiConsumer<Task, EventKeeper.Reply<PublishKeysKept>> replied) {
-      Consumer<EventKeeper.Reply<PublishKeysKept>> replies =
-          EventKeeper.replies(
-              log.context, reply -> new TopicPartition.Resumed(() -> handle(reply, replied)));
-      keeper =
-          log.context.spawnAnonymous(
-              EventKeeper.<PublishKeysKept, PublishKeysKept>durable(
-                  persistenceId, log.shared.plugins(), NO_KEYS, (before, all) -> all, replies),
-              DispatcherSelector.sameAsParent());
-      kept = new KeptState<>(keeper, log.leaderEpoch);
-    }
-
-    private void handle(
-        EventKeeper.Reply<PublishKeysKept> reply,
-        BiConsumer<Task, EventKeeper.Reply<PublishKeysKept>> replied) {
-      if (hasEnded) {
-        return;
-      } else if (isStopped && reply.isFailure()) {
-        end();
-        return;
-      }
-      kept.replied(reply);
-      replied.accept(this, reply);
-    }
-
-    void end() {
-      hasEnded = true;
-      tasks--;
-      log.context.stop(keeper);
-    }
+    return new KeyBlock(
+        log, log.id.keysPersistenceId(number), () -> isStopped, () -> tasks--, replied);
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
+import io.herald.common.format.DataFormat;
 import io.herald.common.format.LaterFormatException;
 import io.herald.protocol.error.ErrorCode;
 import java.io.NotSerializableException;
@@ -41,7 +42,8 @@ public final class BrokerException extends RuntimeException implements NodeMessa
     /** The message is not blocking its ordering key. The error text gives the message's state. */
     MESSAGE_NOT_BLOCKED,
     /** A partition is unresponsive or temporarily unavailable. The error text names it. */
-    NOT_AVAILABLE
+    NOT_AVAILABLE,
+    SCHEDULE_NOT_FOUND
   }
 
   private final Reason reason;
@@ -72,6 +74,17 @@ public final class BrokerException extends RuntimeException implements NodeMessa
 
   public static BrokerException noChannel() {
     return new BrokerException(Reason.CHANNEL_NOT_FOUND, "no such channel");
+  }
+
+  public static BrokerException noSchedule() {
+    return new BrokerException(Reason.SCHEDULE_NOT_FOUND, "no such schedule");
+  }
+
+  /** The rejection of a feature that the nodes of an earlier release would not understand. */
+  public static BrokerException needs(DataFormat format) {
+    return notStored(
+        "this needs data format %d, which turns on once all nodes are upgraded; see herald status"
+            .formatted(format.number()));
   }
 
   public static BrokerException channelExists() {

@@ -120,10 +120,13 @@ public final class OrderingRules {
       List<String> warnings = new ArrayList<>();
       if (spec.keyPartitions() < spec.partitions()) {
         warnings.add(
-            ("To preserve their order, keys stay on %d of the %d partitions. The others receive"
+            ("%s, keys stay on %d of the %d partitions. The others receive"
                     + " only messages %s. To spread the keys, stop the publishers, let the"
                     + " channels drain, and expand the topic again with remap-keys.")
                 .formatted(
+                    ordersByKey(topic)
+                        ? "To preserve their order"
+                        : "So that deferred messages can be canceled",
                     spec.keyPartitions(),
                     spec.partitions(),
                     spec.isOrdered() ? "that specify a partition" : "without a key"));

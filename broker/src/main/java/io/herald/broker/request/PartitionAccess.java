@@ -8,6 +8,7 @@ import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.MissingSegment;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
+import io.herald.broker.schedule.ScheduleStatus;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
@@ -52,6 +53,12 @@ public interface PartitionAccess {
   long depth();
 
   Set<ChannelName> channels();
+
+  /** False only if every message that was published as deferred has ended in all channels. */
+  boolean mayHaveDeferred();
+
+  /** The partition's schedule with this name or, if the name is empty, all of them. */
+  List<ScheduleStatus> schedules(String name);
 
   LogExtent extent();
 

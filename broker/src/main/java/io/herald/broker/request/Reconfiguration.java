@@ -338,8 +338,15 @@ public interface Reconfiguration extends Change, Retryable {
    * Adds partitions, up to a total of {@code partitions}. The reply is {@link Expanded}.
    *
    * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
+   * @param hasDeferred whether keys must stay in their partitions, so that they can still cancel
+   *     their deferred messages. Since data format 8
    */
-  record ExpandTopic(int partitions, boolean remapsKeys) implements Reconfiguration {
+  record ExpandTopic(int partitions, boolean remapsKeys, boolean hasDeferred)
+      implements Reconfiguration {
+    public ExpandTopic(int partitions, boolean remapsKeys) {
+      this(partitions, remapsKeys, false);
+    }
+
     @Override
     public List<TopicEvent> events(TopicState topic) {
       if (partitions < topic.partitions()) {
@@ -350,7 +357,7 @@ public interface Reconfiguration extends Change, Retryable {
         return List.of();
       }
       OrderingRules.requireOnePartition(topic.config().channels(), partitions);
-      boolean keepsKeys = !remapsKeys && OrderingRules.ordersByKey(topic);
+      boolean keepsKeys = !remapsKeys && (hasDeferred || OrderingRules.ordersByKey(topic));
       return List.of(new TopicEvent.PartitionsAdded(partitions, keepsKeys));
     }
 

@@ -1,6 +1,7 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
@@ -30,6 +31,11 @@ public interface TopicRequest extends NodeMessage {
    */
   default List<TopicEvent> events(TopicState topic) {
     return List.of();
+  }
+
+  /** The data format that the cluster must use, so that every node knows the request. */
+  default DataFormat format() {
+    return DataFormat.OLDEST;
   }
 
   /** Whether the request restarts the timeout after which an idle topic is passivated. */

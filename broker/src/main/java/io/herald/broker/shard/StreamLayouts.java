@@ -53,7 +53,8 @@ final class StreamLayouts {
   private static final int HAS_MESSAGE_KEYS = 32;
   private static final int HAS_FORWARDER = 64;
   private static final int HAS_ORIGINS = 128; // since data format 7
-  private static final int PARTS_MAX = 255;
+  private static final int HAS_MARKS = 256; // since data format 8
+  private static final int PARTS_MAX = 511;
 
   private static final List<AppendTarget> TARGETS =
       List.of(AppendTarget.DIRECT, AppendTarget.NORMAL, AppendTarget.OVERFLOW);
@@ -152,19 +153,11 @@ final class StreamLayouts {
   private static PartitionProtocol.Append append(WireReader in, ActorRef<AppendReply> replyTo) {
     long token = in.unsigned();
     int count = in.unsignedInt();
-    if (count == 0) {
-      throw new IllegalArgumentException("no messages");
-    }
     byte[] frames = in.newFrames(count);
     Deferrals deferrals = PackedMessages.readDeferrals(in, count);
     String publisher = in.text();
     int parts = in.unsignedInt();
-    int target = (parts >> TARGET_SHIFT) & TARGET_MASK;
-    if (parts > PARTS_MAX
-        || target >= TARGETS.size()
-        || (target > 0 && (parts & HAS_DEDUP_KEY) == 0)) {
-      throw new IllegalArgumentException("unknown parts of an append: " + parts);
-    }
+    AppendTarget target = target(parts);
     PublishMetadata metadata = metadata(in, count, publisher, parts);
     if ((parts & HAS_MESSAGE_KEYS) != 0) {
       metadata = metadata.eachOnce(Stream.generate(() -> dedupKey(in)).limit(count).toList());
@@ -173,34 +166,35 @@ final class StreamLayouts {
         (parts & HAS_FORWARDER) == 0
             ? Forwarder.NONE
             : new Forwarder(in.unsignedInt(), in.unsigned());
+    if ((parts & HAS_MARKS) != 0) {
+      metadata = metadata.with(PackedMessages.readMarks(in, 0, count));
+    }
+    if (count == 0 && metadata.marks().markers().isEmpty()) {
+      throw new IllegalArgumentException("no messages");
+    }
     int bodyBytes = frames.length - count * MessageFrame.HEADER_BYTES;
     return new PartitionProtocol.Append(
-        token,
-        frames,
-        count,
-        bodyBytes,
-        deferrals,
-        metadata,
-        TARGETS.get(target),
-        forwarder,
-        replyTo);
+        token, frames, count, bodyBytes, deferrals, metadata, target, forwarder, replyTo);
+  }
+
+  private static AppendTarget target(int parts) {
+    int target = (parts >> TARGET_SHIFT) & TARGET_MASK;
+    if (parts > PARTS_MAX
+        || target >= TARGETS.size()
+        || (target > 0 && (parts & HAS_DEDUP_KEY) == 0)) {
+      throw new IllegalArgumentException("unknown parts of an append: " + parts);
+    }
+    return TARGETS.get(target);
   }
 
   private static void writeParts(PartitionProtocol.Append append, WireWriter out) {
     PublishMetadata metadata = append.metadata();
-    boolean isForwarded = !append.forwarder().equals(Forwarder.NONE);
+    int parts = parts(append);
     out.text(metadata.publisher());
     PartitionKeys keys = metadata.headers().keys();
     Timestamps timestamps = metadata.headers().timestamps();
     Origins origins = metadata.headers().origins();
-    out.unsigned(
-        (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
-            | (keys.isEmpty() ? 0 : HAS_PARTITION_KEYS)
-            | (timestamps.isEmpty() ? 0 : HAS_TIMESTAMPS)
-            | (origins.isEmpty() ? 0 : HAS_ORIGINS)
-            | (metadata.messageKeys().isEmpty() ? 0 : HAS_MESSAGE_KEYS)
-            | (isForwarded ? HAS_FORWARDER : 0)
-            | (TARGETS.indexOf(append.target()) << TARGET_SHIFT));
+    out.unsigned(parts);
     metadata.key().ifPresent(key -> write(key, out));
     out.text(metadata.audience().map(ChannelName::value).orElse(""));
     out.unsigned(metadata.headers().jsonByOffset().size());
@@ -218,10 +212,26 @@ final class StreamLayouts {
       PackedMessages.writeOrigins(origins, 0, out);
     }
     metadata.messageKeys().forEach(key -> write(key, out));
-    if (isForwarded) {
+    if ((parts & HAS_FORWARDER) != 0) {
       out.unsigned(append.forwarder().partition());
       out.unsigned(append.forwarder().epoch());
     }
+    if ((parts & HAS_MARKS) != 0) {
+      PackedMessages.writeMarks(metadata.marks(), 0, out);
+    }
+  }
+
+  private static int parts(PartitionProtocol.Append append) {
+    PublishMetadata metadata = append.metadata();
+    Headers headers = metadata.headers();
+    return (metadata.key().isPresent() ? HAS_DEDUP_KEY : 0)
+        | (headers.keys().isEmpty() ? 0 : HAS_PARTITION_KEYS)
+        | (headers.timestamps().isEmpty() ? 0 : HAS_TIMESTAMPS)
+        | (headers.origins().isEmpty() ? 0 : HAS_ORIGINS)
+        | (metadata.messageKeys().isEmpty() ? 0 : HAS_MESSAGE_KEYS)
+        | (append.forwarder().equals(Forwarder.NONE) ? 0 : HAS_FORWARDER)
+        | (metadata.marks().isEmpty() ? 0 : HAS_MARKS)
+        | (TARGETS.indexOf(append.target()) << TARGET_SHIFT);
   }
 
   private static DedupKey dedupKey(WireReader in) {

@@ -361,5 +361,10 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
           .forEach(channel -> needed.put(channel, total));
       return Optional.ofNullable(shared.heap().rejection(name, added, needed));
     }
+
+    @Override
+    public Optional<String> scheduleRejection(long moreBytes) {
+      return shared.heap().scheduleRejection(name, moreBytes);
+    }
   }
 }

@@ -32,6 +32,7 @@ import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.request.TopicVersion;
+import io.herald.broker.schedule.ScheduleLimits;
 import io.herald.common.retry.Backoff;
 import io.herald.config.ChannelSettings;
 import io.herald.lookup.announce.Listing;
@@ -142,6 +143,9 @@ final class TopicLifecycle {
      * @return why the memory is not available; empty if it was reserved
      */
     Optional<String> reserve(TopicState topic, TopicSpec spec, Set<ChannelName> channels);
+
+    /** Why there is no memory for schedules that take this much more; empty if there is. */
+    Optional<String> scheduleRejection(long moreBytes);
   }
 
   // ---- inputs, besides the commands of TopicProtocol
@@ -482,7 +486,17 @@ final class TopicLifecycle {
         channels.add(created.channel());
       }
     }
-    return node.reserve(state, specAfter(events), channels);
+    return node.reserve(state, specAfter(events), channels).or(() -> scheduleRejection(events));
+  }
+
+  private Optional<String> scheduleRejection(List<TopicEvent> events) {
+    long moreBytes = 0;
+    for (TopicEvent event : events) {
+      if (event instanceof TopicEvent.SchedulesSet set) {
+        moreBytes += ScheduleLimits.addedHeapBytes(state.schedules(), set.schedules());
+      }
+    }
+    return moreBytes > 0 ? node.scheduleRejection(moreBytes) : Optional.empty();
   }
 
   private TopicSpec specAfter(List<TopicEvent> events) {

@@ -14,7 +14,9 @@ import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.partition.SealedMarks;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.partition.SegmentMarks;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.WaitingBacklog;
 import java.util.List;
@@ -41,13 +43,25 @@ final class Plans {
         Map.of(),
         Audiences.NONE,
         KeyBlocks.NONE,
-        WaitingBacklog.NONE);
+        WaitingBacklog.NONE,
+        SealedMarks.NONE);
   }
 
   static Log log(ManifestState manifest, long tail, long openBytes, long now, long copyBytesMax) {
     var open =
         new SegmentState(
-            tail, openBytes, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, now, now, 0, Audiences.NONE);
+            tail,
+            openBytes,
+            0,
+            OffsetIndex.EMPTY,
+            0,
+            0,
+            KeyLog.EMPTY,
+            now,
+            now,
+            0,
+            Audiences.NONE,
+            SegmentMarks.NONE);
     var ages = new SegmentAges(manifest, open, 0, now, age -> true);
     return new Log(manifest, tail, ages, false, each -> false, Segment::bytes, copyBytesMax);
   }

@@ -10,6 +10,7 @@ import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
+import io.herald.persistence.partition.SealedMarks;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentTimes;
 import io.herald.persistence.partition.WaitingBacklog;
@@ -38,7 +39,8 @@ class RetentionTest {
           Map.of(),
           Audiences.NONE,
           KeyBlocks.NONE,
-          WaitingBacklog.NONE);
+          WaitingBacklog.NONE,
+          SealedMarks.NONE);
 
   private static Retention retention(long ageMillis, long bytesMax, long limitBytes) {
     Retention.Limit limit = new Retention.Limit("limit-bytes", limitBytes, false);

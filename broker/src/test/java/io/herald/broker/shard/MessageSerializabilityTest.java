@@ -49,6 +49,7 @@ class MessageSerializabilityTest {
           "ChannelProtocol$CloseIfUnused",
           "ChannelProtocol$Drop",
           "ChannelProtocol$Foreign",
+          "ChannelProtocol$KeysCanceled",
           "ChannelProtocol$Lost",
           "ChannelProtocol$Move",
           "ChannelProtocol$ReadableTo",

@@ -442,6 +442,11 @@ class TopicLifecycleTest {
     }
 
     @Override
+    public Optional<String> scheduleRejection(long moreBytes) {
+      return Optional.empty();
+    }
+
+    @Override
     public Optional<String> diskRejection() {
       return Optional.of("full").filter(any -> fails());
     }

@@ -213,7 +213,7 @@ public final class HttpError extends RuntimeException {
   private static HttpError ofBroker(BrokerException failure) {
     String reason = failure.reason().name();
     return switch (failure.reason()) {
-      case TOPIC_NOT_FOUND, CHANNEL_NOT_FOUND -> new HttpError(404, reason);
+      case TOPIC_NOT_FOUND, CHANNEL_NOT_FOUND, SCHEDULE_NOT_FOUND -> new HttpError(404, reason);
       case INVALID -> invalid(failure.getMessage());
       case FORBIDDEN -> new HttpError(403, reason, failure.getMessage());
       case CHANNEL_EXISTS -> new HttpError(409, reason);

@@ -9,8 +9,8 @@ enum LogKind {
   TOPIC(Pattern.compile("topic\\|[^|]+")),
   MANIFEST(Pattern.compile("manifest" + LogKind.PARTITION)),
   SEGMENT(Pattern.compile("segment" + LogKind.PARTITION + "\\|-?\\d+")),
-  /** Blocks of deduplication keys. */
-  KEYS(Pattern.compile("keys" + LogKind.PARTITION + "\\|\\d+")),
+  /** Blocks of deduplication keys and of markers. */
+  KEYS(Pattern.compile("(keys|markers)" + LogKind.PARTITION + "\\|\\d+")),
   /** Cursors and traces. */
   PROGRESS(Pattern.compile("(cursor|timeline)" + LogKind.PARTITION + "\\|.+"));
 

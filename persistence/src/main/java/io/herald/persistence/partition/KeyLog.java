@@ -85,7 +85,7 @@ public final class KeyLog {
     return changed;
   }
 
-  /** Appends one key, whose offset must be larger than all others. */
+  /** Appends one key, whose offset must not be below any other. */
   public KeyLog with(long offset, long millis, DedupKey key) {
     Shared target = shared;
     int begin = from;
@@ -112,6 +112,21 @@ public final class KeyLog {
     KeyLog both = this;
     for (int n = 0; n < later.size(); n++) {
       both = both.with(later.offset(n), later.millis(n), later.key(n));
+    }
+    return both;
+  }
+
+  /** The entries of both logs, whose offsets may interleave. */
+  public KeyLog mergedWith(KeyLog other) {
+    KeyLog both = new KeyLog(new Shared(size() + other.size()), 0, 0);
+    int mine = 0;
+    int theirs = 0;
+    while (mine < size() || theirs < other.size()) {
+      if (theirs == other.size() || (mine < size() && offset(mine) <= other.offset(theirs))) {
+        both = both.with(offset(mine), millis(mine), key(mine++));
+      } else {
+        both = both.with(other.offset(theirs), other.millis(theirs), other.key(theirs++));
+      }
     }
     return both;
   }

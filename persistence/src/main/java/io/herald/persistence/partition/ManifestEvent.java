@@ -30,11 +30,25 @@ public sealed interface ManifestEvent {
       Audiences audiences)
       implements ManifestEvent {}
 
-  /** Replaces the deduplication keys of the manifest, or of a key block, whose only event it is. */
+  /** Replaces the deduplication keys of the manifest, or of a block of keys or markers. */
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
 
   /** Replaces the list of key blocks. Since format 6. */
   record KeyBlocksChanged(KeyBlocks blocks) implements ManifestEvent {}
+
+  /**
+   * Adds the markers of a segment that is being sealed, and replaces all occurrences. Since format
+   * 8.
+   */
+  record MarksKept(long segment, SegmentMarks marks) implements ManifestEvent {}
+
+  /**
+   * Replaces the list of marker blocks. Since format 8.
+   *
+   * @param lastSegment the manifest's markers of the segments up to this number are replaced
+   * @param rest those of them that are still needed and are in no block
+   */
+  record MarkersMoved(KeyBlocks blocks, long lastSegment, KeyLog rest) implements ManifestEvent {}
 
   /** Replaces what the partition owes its first durable channel. Since format 6. */
   record BacklogChanged(WaitingBacklog backlog) implements ManifestEvent {}

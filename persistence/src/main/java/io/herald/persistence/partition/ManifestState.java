@@ -43,6 +43,7 @@ import java.util.function.UnaryOperator;
  * @param keyBlocks where the older deduplication keys are; since format 6
  * @param waiting the messages below {@code heldFrom} that wait for a durable channel; since format
  *     6
+ * @param marks the markers and the occurrences of schedules in sealed segments; since format 8
  */
 public record ManifestState(
     long firstOffset,
@@ -59,7 +60,8 @@ public record ManifestState(
     Map<ChannelName, Long> closed,
     Audiences audiences,
     KeyBlocks keyBlocks,
-    WaitingBacklog waiting) {
+    WaitingBacklog waiting,
+    SealedMarks marks) {
 
   public static final ManifestState EMPTY =
       new ManifestState(
@@ -77,7 +79,8 @@ public record ManifestState(
           Map.of(),
           Audiences.NONE,
           KeyBlocks.NONE,
-          WaitingBacklog.NONE);
+          WaitingBacklog.NONE,
+          SealedMarks.NONE);
 
   /**
    * Only this many of the newest segments keep their full offset index, which takes 4 KiB of heap
@@ -184,6 +187,16 @@ public record ManifestState(
     }
     if (event instanceof ManifestEvent.CompressionChanged changed) {
       return with(next -> next.isUncompressed = changed.isUncompressed());
+    }
+    return applyToMarks(event);
+  }
+
+  private ManifestState applyToMarks(ManifestEvent event) {
+    if (event instanceof ManifestEvent.MarksKept kept) {
+      return with(next -> next.marks = marks.apply(kept));
+    }
+    if (event instanceof ManifestEvent.MarkersMoved moved) {
+      return with(next -> next.marks = marks.apply(moved));
     }
     return applyToSegments(event);
   }
@@ -389,7 +402,8 @@ public record ManifestState(
         next.closed,
         next.audiences,
         next.keyBlocks,
-        next.waiting);
+        next.waiting,
+        next.marks);
   }
 
   /** A mutable copy of this state, from which the next state is built. */
@@ -409,5 +423,6 @@ public record ManifestState(
     Audiences audiences = audiences();
     KeyBlocks keyBlocks = keyBlocks();
     WaitingBacklog waiting = waiting();
+    SealedMarks marks = marks();
   }
 }

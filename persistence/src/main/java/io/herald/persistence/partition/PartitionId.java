@@ -49,6 +49,11 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return "keys|" + suffix() + "|" + block;
   }
 
+  /** The persistence ID of a block of markers; see {@link SealedMarks}. */
+  public String markersPersistenceId(long block) {
+    return "markers|" + suffix() + "|" + block;
+  }
+
   /** The persistence ID of the deletion marker, which archiving and disaster recovery check. */
   public String tombstonePersistenceId() {
     return TOMBSTONE + suffix();
@@ -58,7 +63,7 @@ public record PartitionId(TopicName topic, long incarnation, int index) {
     return persistenceId.startsWith(TOMBSTONE);
   }
 
-  /** Extracts the partition from a manifest, segment, cursor, timeline, keys or tombstone ID. */
+  /** Extracts the partition from the persistence ID of any of its logs. */
   public static PartitionId of(String persistenceId) {
     String[] names = persistenceId.split("\\|", -1);
     return new PartitionId(

@@ -7,6 +7,7 @@ import io.herald.persistence.serialization.PackedMessages;
 import io.herald.persistence.serialization.UnknownManifest;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.Marks;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -41,6 +42,7 @@ import java.util.TreeMap;
  * @param lastMillis the latest publish time of its messages
  * @param lastDueMillis the latest due time of its deferred messages
  * @param audiences its messages that are for a single channel
+ * @param marks its markers and the occurrences of schedules; since format 8
  */
 public record SegmentState(
     long nextOffset,
@@ -53,10 +55,23 @@ public record SegmentState(
     long firstMillis,
     long lastMillis,
     long lastDueMillis,
-    Audiences audiences) {
+    Audiences audiences,
+    SegmentMarks marks) {
 
   public static final SegmentState EMPTY =
-      new SegmentState(-1, 0, 0, OffsetIndex.EMPTY, 0, 0, KeyLog.EMPTY, 0, 0, 0, Audiences.NONE);
+      new SegmentState(
+          -1,
+          0,
+          0,
+          OffsetIndex.EMPTY,
+          0,
+          0,
+          KeyLog.EMPTY,
+          0,
+          0,
+          0,
+          Audiences.NONE,
+          SegmentMarks.NONE);
 
   /** The number of frame bytes between index entries. */
   private static final long INDEX_BYTES = 256 * 1024;
@@ -66,23 +81,26 @@ public record SegmentState(
 
   public SegmentState apply(MessagesAppended event, long sequenceNr) {
     MessageBatch batch = event.batch();
-    boolean isFirst = nextOffset < 0;
-    long gap = isFirst ? 0 : batch.baseOffset() - nextOffset;
-    boolean isIndexed = isFirst || unindexedBytes >= INDEX_BYTES;
+    boolean hasMessages = batch.count() > 0;
+    boolean isFirst = bytes == 0;
+    long gap = nextOffset < 0 ? 0 : batch.baseOffset() - nextOffset;
+    boolean isIndexed = hasMessages && (isFirst || unindexedBytes >= INDEX_BYTES);
     int size = batch.sizeBytes();
-    long published = batch.publishedMillis();
+    int readBytes = size + batch.metadata().marks().sizeBytes(); // a reader must skip the marks
+    long published = hasMessages ? batch.publishedMillis() : 0;
     return new SegmentState(
         batch.endOffset(),
         bytes + size,
         sequenceNr,
         isIndexed ? index.with(batch.baseOffset(), sequenceNr) : index,
-        isIndexed ? size : unindexedBytes + size,
+        isIndexed ? readBytes : unindexedBytes + readBytes,
         lostMessages + gap,
         batch.metadata().keys().isEmpty() ? keys : keys.with(batch),
         isFirst ? published : firstMillis,
         Math.max(lastMillis, published),
         Math.max(lastDueMillis, batch.deferrals().latestDueMillis()),
-        audiences.with(batch));
+        audiences.with(batch),
+        marks.with(batch.metadata().marks()));
   }
 
   /** A copy of this state without the deduplication keys of messages below {@code offset}. */
@@ -98,7 +116,8 @@ public record SegmentState(
         firstMillis,
         lastMillis,
         lastDueMillis,
-        audiences);
+        audiences,
+        marks);
   }
 
   /** Whether to store a snapshot of this state, whose newest batch is {@code last}. */
@@ -109,7 +128,7 @@ public record SegmentState(
   /**
    * A batch of messages that were stored together. This is the only event type in a segment.
    *
-   * @param batch at least one message
+   * @param batch at least one message or, since format 8, marker
    */
   public record MessagesAppended(MessageBatch batch) {
     /**
@@ -327,9 +346,10 @@ public record SegmentState(
        *   partition keys  count { offset - end of previous run   messages   key }
        *   timestamps      count { offset - end of previous run   messages   timestamp delta (signed) }
        *   origins         see PackedMessages; since data format 7
+       *   marks           see PackedMessages; since data format 8
        * </pre>
        *
-       * <p>Each of the last four sections is omitted if it and all later sections are empty.
+       * <p>Each of the last five sections is omitted if it and all later sections are empty.
        */
       static final class BatchMetadataCodec {
         private static final int RUN_BYTES = 2; // minimum encoded size
@@ -345,13 +365,15 @@ public record SegmentState(
           out.text(batch.metadata().audience().map(ChannelName::value).orElse(""));
           encode(
               batch.metadata().headers().within(batch.baseOffset(), batch.endOffset()),
+              batch.metadata().marks(),
               batch.baseOffset(),
               out);
           return out.toByteArray();
         }
 
-        private static void encode(Headers headers, long baseOffset, VarintWriter out) {
-          if (headers.isEmpty()) {
+        private static void encode(
+            Headers headers, Marks marks, long baseOffset, VarintWriter out) {
+          if (headers.isEmpty() && marks.isEmpty()) {
             return;
           }
           out.unsigned(headers.jsonByOffset().size());
@@ -361,15 +383,18 @@ public record SegmentState(
             out.text(entry.getValue());
             before = entry.getKey();
           }
-          boolean hasOrigins = !headers.origins().isEmpty();
-          if (!headers.keys().isEmpty() || !headers.timestamps().isEmpty() || hasOrigins) {
+          boolean needsOrigins = !headers.origins().isEmpty() || !marks.isEmpty();
+          if (!headers.keys().isEmpty() || !headers.timestamps().isEmpty() || needsOrigins) {
             PackedMessages.writeKeys(headers.keys(), baseOffset, out);
           }
-          if (!headers.timestamps().isEmpty() || hasOrigins) {
+          if (!headers.timestamps().isEmpty() || needsOrigins) {
             PackedMessages.writeTimestamps(headers.timestamps(), baseOffset, out);
           }
-          if (hasOrigins) {
+          if (needsOrigins) {
             PackedMessages.writeOrigins(headers.origins(), baseOffset, out);
+          }
+          if (!marks.isEmpty()) {
+            PackedMessages.writeMarks(marks, baseOffset, out);
           }
         }
 
@@ -441,12 +466,15 @@ public record SegmentState(
           BatchMetadata.DedupKeys keys = decodeKeys(in, baseOffset, messages);
           String audience = in.text();
           Headers headers = decodeHeaders(in, baseOffset, messages);
+          Marks marks =
+              in.isAtEnd() ? Marks.NONE : PackedMessages.readMarks(in, baseOffset, messages);
           in.expectEnd();
           return new BatchMetadata(
               publishers,
               keys,
               audience.isEmpty() ? Optional.empty() : Optional.of(new ChannelName(audience)),
-              headers);
+              headers,
+              marks);
         }
 
         private static BatchMetadata.Publishers decodePublishers(VarintReader in, int messages) {

@@ -2,6 +2,9 @@ package io.herald.persistence.serialization;
 
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
+import io.herald.protocol.message.Marks;
+import io.herald.protocol.message.Marks.Marker;
+import io.herald.protocol.message.Marks.Occurrence;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.Origins;
@@ -9,7 +12,9 @@ import io.herald.protocol.message.Origins.Origin;
 import io.herald.protocol.message.PartitionKeys;
 import io.herald.protocol.message.Timestamps;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.List;
 
 /**
  * A compact message encoding, used between nodes and for large events. It omits frame headers and
@@ -23,6 +28,7 @@ import java.util.Arrays;
  */
 public final class PackedMessages {
   private static final int KEY_RUN_BYTES = 4; // minimum encoded size
+  private static final int MARK_BYTES = 3; // minimum encoded size
   private static final int ORIGIN_RUN_BYTES = 6; // minimum encoded size
   private static final int TIMESTAMP_RUN_BYTES = 3; // minimum encoded size
 
@@ -277,5 +283,48 @@ public final class PackedMessages {
       origins.add(from, end, new Origin(nanos, millis, attempts, failures));
     }
     return origins.build();
+  }
+
+  /**
+   * Writes marks.
+   *
+   * <pre>
+   *   count { offset - offset of the previous marker   key }
+   *   count { schedule   revision   time (ms) }
+   * </pre>
+   */
+  public static void writeMarks(Marks marks, long baseOffset, VarintWriter out) {
+    out.unsigned(marks.markers().size());
+    long previous = baseOffset;
+    for (Marker marker : marks.markers()) {
+      out.unsigned(marker.before() - previous);
+      out.text(marker.key());
+      previous = marker.before();
+    }
+    out.unsigned(marks.occurrences().size());
+    for (Occurrence occurrence : marks.occurrences()) {
+      out.text(occurrence.schedule());
+      out.unsigned(occurrence.revision());
+      out.unsigned(occurrence.millis());
+    }
+  }
+
+  /** Reads the output of {@link #writeMarks}, and throws if a marker is outside the batch. */
+  public static Marks readMarks(VarintReader in, long baseOffset, int count) {
+    List<Marker> markers = new ArrayList<>();
+    long before = baseOffset;
+    for (int left = in.count(MARK_BYTES); left > 0; left--) {
+      long gap = in.unsigned();
+      if (gap < 0 || gap > baseOffset + count - before) {
+        throw new IllegalArgumentException("a marker refers to messages outside the batch");
+      }
+      before += gap;
+      markers.add(new Marker(before, in.text()));
+    }
+    List<Occurrence> occurrences = new ArrayList<>();
+    for (int left = in.count(MARK_BYTES); left > 0; left--) {
+      occurrences.add(new Occurrence(in.text(), in.unsigned(), in.unsigned()));
+    }
+    return new Marks(markers, occurrences);
   }
 }

@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -33,6 +34,7 @@ import java.util.function.Function;
  *   boolean         1 | 0
  *   String          length in bytes, UTF-8
  *   enum            its name, as a String
+ *   Optional        its value; only as a component
  *   List, Set       count { element }
  *   Map, SortedMap  count { key  value }
  * </pre>
@@ -84,6 +86,9 @@ public final class RecordCodecs {
     if (type instanceof ParameterizedType generic) {
       List<Codec<Object>> parts =
           Arrays.stream(generic.getActualTypeArguments()).map(this::of).toList();
+      if (generic.getRawType() == Optional.class) {
+        return optional(parts.get(0));
+      }
       if (generic.getRawType() == List.class) {
         return collection(parts.get(0), List::copyOf);
       }
@@ -231,6 +236,14 @@ public final class RecordCodecs {
                   () -> new IllegalArgumentException(type.getSimpleName() + " has no " + name));
         },
         null);
+  }
+
+  /** An empty value is never written, because the record's presence bits stand for it. */
+  private static Codec<Optional<Object>> optional(Codec<Object> value) {
+    return new Codec<>(
+        (present, out) -> value.write(present.orElseThrow(), out),
+        in -> Optional.of(value.read(in)),
+        Optional.empty());
   }
 
   private static Codec<Collection<Object>> collection(

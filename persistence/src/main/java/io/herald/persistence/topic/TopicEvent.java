@@ -2,6 +2,7 @@ package io.herald.persistence.topic;
 
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
+import java.util.Map;
 
 /** A change to a topic, applied by {@link TopicState#apply}. */
 public sealed interface TopicEvent {
@@ -48,6 +49,12 @@ public sealed interface TopicEvent {
 
   /** A channel's settings were changed. An empty string resets a setting to its default. */
   record ChannelConfigured(ChannelName channel, SettingValues values) implements TopicEvent {}
+
+  /** Schedules were created or replaced; the keys are their names. Since format 8. */
+  record SchedulesSet(Map<String, Schedule> schedules) implements TopicEvent {}
+
+  /** Since format 8. */
+  record ScheduleDeleted(String name) implements TopicEvent {}
 
   /** A recovery from the loss of most replicas has replaced the topic's state with this one. */
   record TopicRecovered(TopicState state) implements TopicEvent {}

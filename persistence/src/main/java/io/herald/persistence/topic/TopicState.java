@@ -17,11 +17,13 @@ import io.herald.protocol.name.TopicName;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 
 /**
  * The whole configuration of a topic. The topic stores it, and its partitions converge on it.
@@ -40,6 +42,8 @@ import java.util.TreeSet;
  * @param origins the origin of each channel, unless it is {@link ChannelOrigin#NONE}
  * @param recoveredMillis the time of the last recovery, in epoch milliseconds; 0 if there was none.
  *     Like the revision, it is retained when the topic is deleted
+ * @param schedulesIfAny by name; optional because nodes of earlier releases send states without it.
+ *     Since format 8
  */
 public record TopicState(
     Phase phase,
@@ -50,7 +54,8 @@ public record TopicState(
     TopicConfig config,
     long revision,
     Map<ChannelName, ChannelOrigin> origins,
-    long recoveredMillis) {
+    long recoveredMillis,
+    Optional<SortedMap<String, Schedule>> schedulesIfAny) {
 
   public enum Phase {
     NONE,
@@ -67,6 +72,30 @@ public record TopicState(
 
   /** An upper bound on the number of revisions that a topic can store in one millisecond. */
   private static final long REVISIONS_PER_MILLI = 1000;
+
+  /** A state without schedules. */
+  public TopicState(
+      Phase phase,
+      long incarnation,
+      Set<ChannelName> channels,
+      boolean paused,
+      TopicSpec spec,
+      TopicConfig config,
+      long revision,
+      Map<ChannelName, ChannelOrigin> origins,
+      long recoveredMillis) {
+    this(
+        phase,
+        incarnation,
+        channels,
+        paused,
+        spec,
+        config,
+        revision,
+        origins,
+        recoveredMillis,
+        Optional.empty());
+  }
 
   public static String persistenceId(TopicName name) {
     return PERSISTENCE_ID_PREFIX + name;
@@ -120,7 +149,13 @@ public record TopicState(
         config,
         next,
         origins,
-        Math.max(recoveredMillis, millis));
+        Math.max(recoveredMillis, millis),
+        schedulesIfAny);
+  }
+
+  /** The schedules by name. */
+  public SortedMap<String, Schedule> schedules() {
+    return schedulesIfAny.orElse(Collections.emptySortedMap());
   }
 
   public ChannelOrigin origin(ChannelName channel) {
@@ -177,6 +212,10 @@ public record TopicState(
         return withConfig(config); // the channel was deleted concurrently
       }
       return withConfig(config.with(configured.channel(), configured.values().byName()));
+    } else if (event instanceof TopicEvent.SchedulesSet set) {
+      return withSchedules(all -> all.putAll(set.schedules()));
+    } else if (event instanceof TopicEvent.ScheduleDeleted deleted) {
+      return withSchedules(all -> all.remove(deleted.name()));
     } else if (event == TopicDeleted.INSTANCE) {
       return cleared(Phase.DELETED, incarnation, spec);
     }
@@ -207,7 +246,24 @@ public record TopicState(
         newConfig,
         revision + 1,
         origins,
-        recoveredMillis);
+        recoveredMillis,
+        schedulesIfAny);
+  }
+
+  private TopicState withSchedules(Consumer<SortedMap<String, Schedule>> change) {
+    SortedMap<String, Schedule> all = new TreeMap<>(schedules());
+    change.accept(all);
+    return new TopicState(
+        phase,
+        incarnation,
+        channels,
+        paused,
+        spec,
+        config,
+        revision + 1,
+        origins,
+        recoveredMillis,
+        all.isEmpty() ? Optional.empty() : Optional.of(Collections.unmodifiableSortedMap(all)));
   }
 
   TopicState withConfig(TopicConfig changed) {
@@ -255,6 +311,7 @@ public record TopicState(
         theirConfig,
         revision + 1,
         Collections.unmodifiableSortedMap(theirOrigins),
-        recoveredMillis);
+        recoveredMillis,
+        schedulesIfAny);
   }
 }

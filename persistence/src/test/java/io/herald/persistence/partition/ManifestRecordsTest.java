@@ -109,7 +109,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 Map.of(),
                 Audiences.NONE,
                 KeyBlocks.NONE,
-                WaitingBacklog.NONE)),
+                WaitingBacklog.NONE,
+                SealedMarks.NONE)),
         Map.entry(
             "SegmentState",
             new SegmentState(
@@ -123,7 +124,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
                 1_799_999_000_000L,
                 1_800_000_000_000L,
                 1_800_000_060_000L,
-                Audiences.NONE)));
+                Audiences.NONE,
+                SegmentMarks.NONE)));
   }
 
   ManifestRecordsTest() {

@@ -4,12 +4,14 @@ import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.VisitedSites;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Locale;
 import java.util.Optional;
@@ -75,7 +77,7 @@ public sealed interface ClientCommand {
 
   /**
    * Publishes {@code count} messages atomically. Starting at {@code from}, each is an int32 size
-   * followed by its bytes.
+   * followed by its bytes. The count is 0 if the command only cancels.
    *
    * @param headers the messages' headers and partition key, by zero-based index
    * @param traceId if present, the reply includes this ID and the location of the first message
@@ -131,6 +133,10 @@ public sealed interface ClientCommand {
     @Override
     public String word() {
       return kind.name();
+    }
+
+    public boolean isDeferred() {
+      return kind == Kind.DPUB || options.atMillis() != 0;
     }
 
     /** The error code if the messages cannot be stored. */
@@ -233,19 +239,54 @@ public sealed interface ClientCommand {
   record Nop() implements ClientCommand {}
 
   /**
-   * The options that select the partition of a publish; see {@link PublishParameters}.
+   * The options of a publish that are not stored with each message; see {@link PublishParameters}.
    *
    * @param partitionKey the partition key, or empty for none. Messages with the same key go to the
    *     same partition
    * @param once the deduplication key, if any. A later publish with the same key is not stored
    * @param partition the partition number after the topic (Youzan's NSQ), or {@link #NO_PARTITION}
+   * @param atMillis when the messages are due, in milliseconds since the epoch; 0 = not given
+   * @param replaces whether the publish also cancels the key's earlier deferred messages
+   * @param cancels whether it does only that, and has no messages
    */
-  record PublishOptions(String partitionKey, Optional<DedupKey> once, int partition) {
+  record PublishOptions(
+      String partitionKey,
+      Optional<DedupKey> once,
+      int partition,
+      long atMillis,
+      boolean replaces,
+      boolean cancels) {
     /** No options, as in nearly every command. */
     public static final PublishOptions NONE = new PublishOptions("", Optional.empty());
 
     public PublishOptions(String partitionKey, Optional<DedupKey> once) {
       this(partitionKey, once, NO_PARTITION);
+    }
+
+    public PublishOptions(String partitionKey, Optional<DedupKey> once, int partition) {
+      this(partitionKey, once, partition, 0, false, false);
+    }
+
+    PublishOptions in(int number) {
+      return new PublishOptions(partitionKey, once, number, atMillis, replaces, cancels);
+    }
+
+    /** The delay of the messages, given the one that the request names, or 0. */
+    public long delayMillis(long deferMillis) {
+      return atMillis == 0 ? deferMillis : Deferrals.until(atMillis);
+    }
+
+    public boolean hasMarker() {
+      return replaces || cancels;
+    }
+
+    /** Why the due time is rejected at this time; empty if it is valid or not given. */
+    public Optional<String> atProblem(long nowMillis, long deferMillisMax) {
+      return atMillis - nowMillis <= deferMillisMax
+          ? Optional.empty()
+          : Optional.of(
+              "must be no later than %s (--max-defer-timeout)"
+                  .formatted(Instant.ofEpochMilli(nowMillis + deferMillisMax)));
     }
   }
 

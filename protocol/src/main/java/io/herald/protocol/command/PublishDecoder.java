@@ -122,10 +122,41 @@ final class PublishDecoder {
   Publish decode(CommandLine line, Word word, int bodyAt) throws ProtocolException {
     line.requireTokens(word, word.kind == Kind.DPUB ? 3 : 2);
     try {
-      return publish(line, word, topic(line, word), arguments(line, word), bodyAt);
+      TopicName topic = topic(line, word);
+      Arguments arguments = arguments(line, word);
+      arguments.parameters().checkCombination(word.kind == Kind.DPUB, word == Word.PUB);
+      return arguments.parameters().cancels()
+          ? cancellation(topic, arguments.parameters().options(), bodyAt)
+          : publish(line, word, topic, arguments, bodyAt);
     } catch (PublishParameters.Invalid option) {
       throw new ProtocolException(option.code(), word + " " + option.getMessage());
     }
+  }
+
+  /** Skips the body, which clients must send with every PUB. Unlike a message, it may be empty. */
+  private Publish cancellation(TopicName topic, PublishOptions options, int bodyAt)
+      throws ProtocolException {
+    if (!input.has(bodyAt, 4)) {
+      return null;
+    }
+    int size = input.int32(bodyAt);
+    if (size != 0 && !hasMessage(Word.PUB, bodyAt)) {
+      awaited = new AwaitedBody(Word.PUB, bodyAt - input.at(), 0);
+      return null;
+    }
+    input.consumeTo(bodyAt + 4 + size);
+    return new Publish(
+        Kind.PUB,
+        topic,
+        options,
+        Headers.NONE,
+        OptionalLong.empty(),
+        BodyPrefix.NOTHING,
+        0,
+        0,
+        InputBuffer.EMPTY,
+        0,
+        0);
   }
 
   private Publish publish(
@@ -209,10 +240,7 @@ final class PublishDecoder {
 
   private static PublishOptions options(CommandLine line, Word word, Arguments arguments) {
     PublishOptions options = arguments.parameters().options();
-    return word.kind == Kind.DPUB
-        ? options
-        : new PublishOptions(
-            options.partitionKey(), options.once(), line.partition(arguments.firstBare()));
+    return word.kind == Kind.DPUB ? options : options.in(line.partition(arguments.firstBare()));
   }
 
   private long delayMillis(CommandLine line, Word word, int delayAt) throws ProtocolException {

@@ -11,6 +11,9 @@ import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.Timestamps;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -40,8 +43,18 @@ public final class PublishParameters {
   private static final String ONCE = "once";
   private static final String HEADER = "header.";
 
-  /** Only over TCP. */
+  private static final String AT = "at";
+  private static final String REPLACE = "replace";
+
+  /** These two exist only over TCP. */
   private static final String TIMESTAMPS = "timestamps";
+
+  private static final String CANCEL = "cancel";
+
+  /** Unix times in seconds from 2017 to 2286. As milliseconds, they would all mean "now". */
+  private static final Pattern UNIX_SECONDS = Pattern.compile("(1[5-9]|[2-9]\\d)\\d{8}");
+
+  private static final Pattern UNIX_MILLIS = Pattern.compile("\\d{1,18}");
 
   /** nsqd's parameters of /pub and /mpub. TCP has commands for them: DPUB and MPUB. */
   private static final String DEFER = "defer";
@@ -62,6 +75,8 @@ public final class PublishParameters {
           List.of(
               ONCE, "idempotency_key", "idempotency", "dedup", "dedup_key", "deduplication_key"),
           List.of(DEFER, "deferred", "defer_ms", "delay", "delay_ms"),
+          List.of(AT, "deliver_at", "run_at", "due_at", "scheduled_at", "not_before"),
+          List.of(REPLACE),
           List.of(BINARY),
           List.of(SKIP_OVERSIZED));
 
@@ -69,12 +84,16 @@ public final class PublishParameters {
   private static final Pattern PREFIXED = Pattern.compile("([A-Za-z]+)(?:[-._:\\[](.*?)]?)?");
 
   /** The start of another option, joined as in an HTTP query. */
-  private static final Pattern JOINED = Pattern.compile("&(key=|once=|header\\.)");
+  private static final Pattern JOINED =
+      Pattern.compile("&(key=|once=|at=|replace=|cancel=|header\\.)");
 
   private static final int SHOWN_MAX = 80;
 
   private String key = "";
   private String once = "";
+  private long atMillis; // 0 unless given
+  private Boolean replaces; // null unless given
+  private Boolean cancels; // null unless given
   private String timestamps; // null unless given
   private Map<String, String> headers; // null until there is one
 
@@ -116,13 +135,18 @@ public final class PublishParameters {
       timestamps = value;
       return true;
     }
-    boolean isOption = add(name, line, from, equals, to);
+    if (name.equals(CANCEL) && equals < to) {
+      cancels = flag(name, cancels, strict(ErrorCode.E_BAD_OPTION, name, line, equals + 1, to));
+      return true;
+    }
+    boolean isBareWord = equals == to && (name.equals(AT) || name.equals(REPLACE)); // as in nsqd
+    boolean isOption = !isBareWord && add(name, line, from, equals, to);
     if (!isOption && equals < to) {
       String hint =
           meant(name)
               .filter(each -> !each.equals(BINARY) && !each.equals(SKIP_OVERSIZED))
               .map(each -> each.equals(DEFER) ? "use DPUB" : "did you mean " + each + "?")
-              .orElse("the options are key, once and header.NAME");
+              .orElse("the options are key, once, at, replace, cancel and header.NAME");
       throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; " + hint);
     }
     return isOption;
@@ -142,7 +166,7 @@ public final class PublishParameters {
         String hint =
             meant(name)
                 .map(each -> "did you mean " + each + "?")
-                .orElse("the options are defer, key, once and header.NAME");
+                .orElse("the options are defer, at, key, once, replace and header.NAME");
         throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; " + hint);
       }
       from = to + 1;
@@ -157,6 +181,10 @@ public final class PublishParameters {
       key = checkedKey(name, key, strict(ErrorCode.E_BAD_KEY, name, text, valueAt, to));
     } else if (name.equals(ONCE)) {
       once = checkedKey(name, once, strict(ErrorCode.E_BAD_KEY, name, text, valueAt, to));
+    } else if (name.equals(AT)) {
+      addAt(strict(ErrorCode.E_BAD_OPTION, name, text, valueAt, to));
+    } else if (name.equals(REPLACE)) {
+      replaces = flag(name, replaces, strict(ErrorCode.E_BAD_OPTION, name, text, valueAt, to));
     } else if (name.startsWith(HEADER)) {
       ErrorCode code = ErrorCode.E_INVALID_JSON_HEADER;
       String header = strict(code, name, text, from, equals).substring(HEADER.length());
@@ -172,6 +200,82 @@ public final class PublishParameters {
       return false;
     }
     return true;
+  }
+
+  private void addAt(String value) throws Invalid {
+    try {
+      long millis = atMillis(value);
+      if (atMillis != 0 && atMillis != millis) {
+        throw new Invalid(ErrorCode.E_BAD_OPTION, AT, "has two different values");
+      }
+      atMillis = millis;
+    } catch (IllegalArgumentException invalid) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, AT, invalid.getMessage());
+    }
+  }
+
+  /**
+   * Parses the value of {@code at} to a positive number of milliseconds since the epoch.
+   *
+   * @throws IllegalArgumentException with a text that can follow the option's name
+   */
+  public static long atMillis(String value) {
+    if (UNIX_SECONDS.matcher(value).matches()) {
+      throw new IllegalArgumentException("must be in milliseconds, but looks like seconds");
+    } else if (UNIX_MILLIS.matcher(value).matches()) {
+      return Math.max(1, Long.parseLong(value));
+    }
+    try {
+      // URL-decoding turns the plus sign of an offset into a space.
+      Instant time = OffsetDateTime.parse(value.replace(' ', '+')).toInstant();
+      return Math.max(1, time.plusNanos(999_999).toEpochMilli()); // never early
+    } catch (DateTimeException | ArithmeticException invalid) {
+      throw new IllegalArgumentException(
+          "must be a time such as 2027-03-01T09:00:00Z, or Unix milliseconds", invalid);
+    }
+  }
+
+  private static boolean flag(String name, Boolean earlier, String value) throws Invalid {
+    boolean isOn = value.equalsIgnoreCase("true") || value.equals("1");
+    if (!isOn && !value.equalsIgnoreCase("false") && !value.equals("0")) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, name, "must be true or false");
+    } else if (earlier != null && earlier != isOn) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, name, "has two different values");
+    }
+    return isOn;
+  }
+
+  /**
+   * Checks the options together, once all have been added.
+   *
+   * @param hasDelay whether the request names a delay, even one of 0
+   */
+  public void check(boolean hasDelay, long nowMillis, long deferMillisMax) throws Invalid {
+    checkCombination(hasDelay, false);
+    Optional<String> problem = options().atProblem(nowMillis, deferMillisMax);
+    if (problem.isPresent()) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, AT, problem.get());
+    }
+  }
+
+  /** The part of {@link #check} that needs no clock. */
+  void checkCombination(boolean hasDelay, boolean mayCancel) throws Invalid {
+    boolean isReplacing = Boolean.TRUE.equals(replaces);
+    if (atMillis != 0 && hasDelay) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, AT, "cannot be combined with a delay");
+    } else if (key.isEmpty() && (isReplacing || cancels())) {
+      throw new Invalid(ErrorCode.E_BAD_OPTION, isReplacing ? REPLACE : CANCEL, "needs a key");
+    }
+    boolean describesMessage =
+        isReplacing || atMillis != 0 || !once.isEmpty() || headers != null || timestamps != null;
+    if (cancels() && (describesMessage || !mayCancel)) {
+      throw new Invalid(
+          ErrorCode.E_BAD_OPTION, CANCEL, "must have the form PUB TOPIC key=KEY cancel=true");
+    }
+  }
+
+  boolean cancels() {
+    return Boolean.TRUE.equals(cancels);
   }
 
   /**
@@ -210,7 +314,12 @@ public final class PublishParameters {
 
   public PublishOptions options() {
     return new PublishOptions(
-        key, once.isEmpty() ? Optional.empty() : Optional.of(DedupKey.of(once)));
+        key,
+        once.isEmpty() ? Optional.empty() : Optional.of(DedupKey.of(once)),
+        ClientCommand.NO_PARTITION,
+        atMillis,
+        Boolean.TRUE.equals(replaces),
+        cancels());
   }
 
   /** The timestamps of a publish of {@code count} messages. */

@@ -90,6 +90,9 @@ public record Headers(
   /** The header that names a message's publisher, in place of the client that sent it. */
   public static final String PUBLISHER = "herald-publisher";
 
+  /** The header with the time of a schedule's occurrence, in UTC and RFC 3339. */
+  public static final String SCHEDULED_AT = "herald-scheduled-at";
+
   /** The header that sends a message to its topic's overflow, if its value is {@link #LOW}. */
   public static final String PRIORITY = "priority";
 

@@ -12,7 +12,8 @@ import java.util.Optional;
  * disk and, as slices, to all consumers, so they never change after {@link #stamped}.
  *
  * @param baseOffset offset of the first message
- * @param count the number of messages, at least 1
+ * @param count the number of messages; 0 only in a stored batch of {@link Marks}, which no reader
+ *     of messages gets
  * @param bytes contains the frames from {@code from} to {@code to}
  */
 public record MessageBatch(
@@ -123,6 +124,7 @@ public record MessageBatch(
     return (long) OVERHEAD_BYTES
         + bytes.length
         + metadata.headers().sizeBytes()
+        + metadata.marks().sizeBytes()
         + (long) DEFERRAL_BYTES * deferrals.size()
         + ENTRY_BYTES * entries;
   }
@@ -292,12 +294,33 @@ public record MessageBatch(
       return new Deferrals(moved, dueMillis);
     }
 
-    /** Converts delays to due times by adding {@code millis} to each. */
+    /**
+     * A delay that ends at a positive time in milliseconds since the epoch, however late its
+     * message is stored. Such delays are negative. Since data format 8.
+     */
+    public static long until(long atMillis) {
+      return -atMillis;
+    }
+
+    /** Whether any of these delays is a result of {@link #until}. */
+    public boolean hasAbsoluteDelay() {
+      for (long delay : dueMillis) {
+        if (delay < 0) {
+          return true;
+        }
+      }
+      return false;
+    }
+
+    /** Converts delays that begin at {@code millis} to due times, none of which is earlier. */
     public Deferrals startingAt(long millis) {
       if (offsets.length == 0) {
         return this;
       }
-      return new Deferrals(offsets, Arrays.stream(dueMillis).map(each -> each + millis).toArray());
+      long[] dues = new long[dueMillis.length];
+      Arrays.setAll(
+          dues, n -> dueMillis[n] < 0 ? Math.max(millis, -dueMillis[n]) : millis + dueMillis[n]);
+      return new Deferrals(offsets, dues);
     }
 
     /** Concatenates these deferrals with {@code later}, whose offsets must all be larger. */
@@ -349,16 +372,27 @@ public record MessageBatch(
    * @param audience the only channel that receives the batch; empty = all channels
    */
   public record BatchMetadata(
-      Publishers publishers, DedupKeys keys, Optional<ChannelName> audience, Headers headers) {
+      Publishers publishers,
+      DedupKeys keys,
+      Optional<ChannelName> audience,
+      Headers headers,
+      Marks marks) {
 
     public static final BatchMetadata UNKNOWN =
         new BatchMetadata(Publishers.UNKNOWN, DedupKeys.NONE, Optional.empty(), Headers.NONE);
+
+    /** Metadata without marks. */
+    public BatchMetadata(
+        Publishers publishers, DedupKeys keys, Optional<ChannelName> audience, Headers headers) {
+      this(publishers, keys, audience, headers, Marks.NONE);
+    }
 
     public boolean isUnknown() {
       return publishers.runCount() == 0
           && keys.isEmpty()
           && audience.isEmpty()
-          && headers.isEmpty();
+          && headers.isEmpty()
+          && marks.isEmpty();
     }
 
     public boolean isFor(ChannelName channel) {

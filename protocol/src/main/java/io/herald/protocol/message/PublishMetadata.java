@@ -19,13 +19,15 @@ import java.util.Optional;
  * @param headers the messages' headers and partition keys, by zero-based index
  * @param messageKeys a deduplication key for each message, in place of {@code key}; usually empty.
  *     If any of them is known, no message is stored
+ * @param marks stored with the messages, unless they are duplicates; usually none
  */
 public record PublishMetadata(
     String publisher,
     Optional<DedupKey> key,
     Optional<ChannelName> audience,
     Headers headers,
-    List<DedupKey> messageKeys) {
+    List<DedupKey> messageKeys,
+    Marks marks) {
   public static final PublishMetadata UNKNOWN =
       new PublishMetadata("", Optional.empty(), Optional.empty(), Headers.NONE);
 
@@ -38,7 +40,7 @@ public record PublishMetadata(
   /** Metadata without a key for each message. */
   public PublishMetadata(
       String publisher, Optional<DedupKey> key, Optional<ChannelName> audience, Headers headers) {
-    this(publisher, key, audience, headers, List.of());
+    this(publisher, key, audience, headers, List.of(), Marks.NONE);
   }
 
   /**
@@ -113,21 +115,34 @@ public record PublishMetadata(
   }
 
   public PublishMetadata once(DedupKey onlyFor) {
-    return new PublishMetadata(publisher, Optional.of(onlyFor), audience, headers);
+    return new PublishMetadata(
+        publisher, Optional.of(onlyFor), audience, headers, List.of(), marks);
   }
 
   /** A copy with one deduplication key for each message. */
   public PublishMetadata eachOnce(List<DedupKey> keys) {
-    return new PublishMetadata(publisher, Optional.empty(), audience, headers, List.copyOf(keys));
+    return new PublishMetadata(
+        publisher, Optional.empty(), audience, headers, List.copyOf(keys), marks);
   }
 
   public PublishMetadata to(ChannelName channel) {
-    return new PublishMetadata(publisher, key, Optional.of(channel), headers, messageKeys);
+    return new PublishMetadata(publisher, key, Optional.of(channel), headers, messageKeys, marks);
   }
 
   public PublishMetadata with(Headers ofMessages) {
     return ofMessages.isEmpty()
         ? this
-        : new PublishMetadata(publisher, key, audience, ofMessages, messageKeys);
+        : new PublishMetadata(publisher, key, audience, ofMessages, messageKeys, marks);
+  }
+
+  public PublishMetadata with(Marks all) {
+    return all.isEmpty()
+        ? this
+        : new PublishMetadata(publisher, key, audience, headers, messageKeys, all);
+  }
+
+  /** A copy that also cancels the earlier deferred messages with this partition key. */
+  public PublishMetadata replacing(String partitionKey) {
+    return with(Marks.of(List.of(new Marks.Marker(0, partitionKey))));
   }
 }

@@ -1,0 +1,261 @@
+package io.herald.broker.partition;
+
+import io.herald.broker.delivery.CanceledKeys;
+import io.herald.broker.keeper.EventKeeper;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.persistence.partition.KeyBlocks;
+import io.herald.persistence.partition.KeyBlocks.Block;
+import io.herald.persistence.partition.KeyLog;
+import io.herald.persistence.partition.ManifestEvent.MarkersMoved;
+import io.herald.persistence.partition.ManifestEvent.PublishKeysKept;
+import io.herald.persistence.partition.SealedMarks;
+import io.herald.protocol.message.DedupKey;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/**
+ * Moves markers from the manifest, which must stay small, to blocks, and loads them from there.
+ * Part of the actor {@link TopicPartition}.
+ *
+ * <p>A block is written before the manifest lists it. It is retired when its markers have expired,
+ * or when most stored markers have been superseded and the rest of its own have been written again.
+ * One step runs at a time, and repeating its event changes nothing.
+ */
+final class MarkerBlocks {
+  /** Fewer markers are not worth a separate log. */
+  static final int MARKERS_MIN = 1024;
+
+  /** A block takes the markers of further segments up to this number. */
+  private static final int MARKERS_MAX = 65_536;
+
+  /** A backup copies the blocks after the manifest, and must still find those that it lists. */
+  private static final long RETIRED_MILLIS = Duration.ofMinutes(10).toMillis();
+
+  private final PartitionLog log;
+  private final CanceledKeys table;
+  private final Map<Long, Integer> sizes = new HashMap<>(); // of the blocks that are in the table
+  private long expiredTo; // markers up to this offset are no longer needed
+  private int tasks;
+  private boolean isStopped;
+
+  MarkerBlocks(PartitionLog log, CanceledKeys table) {
+    this.log = log;
+    this.table = table;
+  }
+
+  private SealedMarks sealed() {
+    return log.manifest().marks();
+  }
+
+  private Stream<Block> inUse() {
+    return sealed().blocks().all().stream().filter(each -> !isRetired(each));
+  }
+
+  private static boolean isRetired(Block block) {
+    return block.endOffset() == 0;
+  }
+
+  /**
+   * Adds the blocks to the table that are not in it yet.
+   *
+   * @param unreadable gets the reason after each failed attempt
+   */
+  void load(Runnable loaded, Consumer<String> unreadable) {
+    Optional<Block> next = inUse().filter(each -> !sizes.containsKey(each.number())).findFirst();
+    if (next.isEmpty()) {
+      loaded.run();
+      return;
+    }
+    long number = next.get().number();
+    Consumer<KeyLog> add =
+        markers -> {
+          if (markers.size() == 0) {
+            log.context
+                .getLog()
+                .error(
+                    "partition {}: the markers in {} are missing or damaged;"
+                        + " messages that they canceled will be delivered",
+                    log.id,
+                    log.id.markersPersistenceId(number));
+          }
+          add(markers);
+          sizes.put(number, markers.size());
+          load(loaded, unreadable);
+        };
+    read(number, add, unreadable);
+  }
+
+  void add(KeyLog markers) {
+    for (int n = 0; n < markers.size(); n++) {
+      table.add(markers.key(n), markers.offset(n));
+    }
+  }
+
+  /** Whether a marker has neither expired nor been superseded. */
+  boolean isNeeded(long offset, long millis, DedupKey key) {
+    return table.before(key) == offset;
+  }
+
+  /** Drops the markers up to an offset from the table. Later steps drop them from the store. */
+  void expire(long offset) {
+    expiredTo = offset;
+    table.removeUpTo(offset);
+  }
+
+  /** Starts the next step, if there is one and none is in progress. */
+  void proceed() {
+    if (tasks > 0 || isStopped || log.isDown() || log.isFrozen()) {
+      return;
+    }
+    long stored = inUse().mapToLong(each -> sizes.getOrDefault(each.number(), 0)).sum();
+    List<Block> deletable = sealed().blocks().all().stream().filter(this::isDeletable).toList();
+    if (sealed().markerCount() >= MARKERS_MIN) {
+      move(KeyLog.EMPTY, sealed().blocks());
+    } else if (inUse().anyMatch(this::hasExpired)) {
+      move(KeyLog.EMPTY, retired(this::hasExpired));
+    } else if (stored > 2L * table.size() + MARKERS_MAX) {
+      Block oldest = inUse().findFirst().orElseThrow();
+      read(oldest.number(), markers -> move(markers, retired(oldest::equals)), reason -> {});
+    } else if (!deletable.isEmpty()) {
+      delete(deletable);
+    }
+  }
+
+  private boolean hasExpired(Block block) {
+    return !isRetired(block) && block.endOffset() - 1 <= expiredTo;
+  }
+
+  private boolean isDeletable(Block block) {
+    return isRetired(block) && Math.abs(NodeClock.millis() - block.lastMillis()) >= RETIRED_MILLIS;
+  }
+
+  private KeyBlocks retired(Predicate<Block> isSelected) {
+    KeyBlocks blocks = sealed().blocks();
+    long now = NodeClock.millis();
+    return new KeyBlocks(
+        blocks.next(),
+        blocks.all().stream()
+            .map(each -> isSelected.test(each) ? new Block(each.number(), 0, now) : each)
+            .toList());
+  }
+
+  /**
+   * Stores the needed ones among these markers and the manifest's oldest, with a list of blocks.
+   */
+  private void move(KeyLog others, KeyBlocks blocks) {
+    KeyLog all = others;
+    long lastSegment = SealedMarks.MERGED;
+    for (Map.Entry<Long, KeyLog> each : sealed().markers().entrySet()) {
+      boolean isSmall = each.getKey() == SealedMarks.MERGED || all.size() < MARKERS_MIN;
+      if (!isSmall && all.size() + each.getValue().size() > MARKERS_MAX) {
+        break;
+      }
+      all = all.mergedWith(each.getValue());
+      lastSegment = each.getKey();
+    }
+    KeyLog needed = all.where(this::isNeeded);
+    if (needed.size() < MARKERS_MIN) {
+      store(new MarkersMoved(blocks, lastSegment, needed));
+      return;
+    }
+    var moved = new MarkersMoved(blocks.with(needed), lastSegment, KeyLog.EMPTY);
+    open(blocks.next(), (block, reply) -> {})
+        .write(
+            needed,
+            () -> {
+              sizes.put(blocks.next(), needed.size());
+              storeWhenSynced(moved);
+            });
+  }
+
+  /** Otherwise, a power failure could keep the manifest's event and lose the block. */
+  private void storeWhenSynced(MarkersMoved event) {
+    tasks++;
+    log.when(
+        log.synced(),
+        (done, failure) -> {
+          tasks--;
+          if (failure == null) { // after a failure, housekeeping starts the step again
+            store(event);
+          }
+        });
+  }
+
+  private void store(MarkersMoved event) {
+    if (isStopped) {
+      return;
+    }
+    tasks++;
+    log.persist(
+        List.of(event),
+        () -> {
+          tasks--;
+          proceed();
+        },
+        () -> {
+          tasks--;
+          store(event);
+        });
+  }
+
+  private void delete(List<Block> blocks) {
+    tasks++;
+    log.cleaner()
+        .purge(
+            blocks.stream().map(each -> log.id.markersPersistenceId(each.number())).toList(),
+            () -> {
+              tasks--;
+              blocks.forEach(each -> sizes.remove(each.number()));
+              move(KeyLog.EMPTY, sealed().blocks().without(blocks));
+            });
+  }
+
+  private void read(long number, Consumer<KeyLog> found, Consumer<String> unreadable) {
+    var unused =
+        open(
+            number,
+            (block, reply) -> {
+              if (reply instanceof EventKeeper.Recovered<PublishKeysKept> recovered) {
+                block.end();
+                found.accept(recovered.state().keys());
+              } else if (reply instanceof EventKeeper.Unreadable<PublishKeysKept> failed) {
+                unreadable.accept(failed.reason());
+              }
+            });
+  }
+
+  private KeyBlock open(
+      long number, BiConsumer<KeyBlock, EventKeeper.Reply<PublishKeysKept>> replied) {
+    tasks++;
+    return new KeyBlock(
+        log, log.id.markersPersistenceId(number), () -> isStopped, () -> tasks--, replied);
+  }
+
+  /** Whether a block or the list of blocks is being read or written. */
+  boolean isBusy() {
+    return tasks > 0;
+  }
+
+  /** Starts no further step, because the partition is being deleted. */
+  void stop() {
+    isStopped = true;
+  }
+
+  /** The logs of all blocks that may exist. Only a manifest with many markers starts the first. */
+  List<String> persistenceIds() {
+    KeyBlocks blocks = sealed().blocks();
+    if (blocks.next() == 0 && sealed().markers().isEmpty()) {
+      return List.of();
+    }
+    return Stream.concat(blocks.all().stream().map(Block::number), Stream.of(blocks.next()))
+        .map(log.id::markersPersistenceId)
+        .toList();
+  }
+}

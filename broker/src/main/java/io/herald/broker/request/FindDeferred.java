@@ -1,0 +1,22 @@
+package io.herald.broker.request;
+
+import io.herald.common.format.DataFormat;
+
+/** Asks whether messages that were published as deferred may be unfinished. */
+public record FindDeferred() implements PartitionRequest, Retryable {
+  public record DeferredFound(boolean isAny) implements PartitionResult {}
+
+  @Override
+  public DataFormat format() {
+    return DataFormat.V8;
+  }
+
+  /** Waits for the channels, because all messages count as unfinished until they have loaded. */
+  @Override
+  public void handle(PartitionAccess partition, ReplyTarget replyTo) {
+    partition.<Boolean>visitAll(
+        replyTo,
+        (name, channel, seen) -> seen.complete(true),
+        all -> replyTo.answer(new DeferredFound(partition.mayHaveDeferred())));
+  }
+}
