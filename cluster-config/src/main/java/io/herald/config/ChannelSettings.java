@@ -1,17 +1,21 @@
 package io.herald.config;
 
+import io.herald.common.format.DataFormat;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The settings of one channel, which can change at runtime. An empty {@code deadLetterTopic} means
  * TOPIC.CHANNEL.dead. An empty {@code traceOneIn} inherits the topic's setting. An empty {@code
  * maxAttempts} limits attempts only for consumers that report failure reasons.
  *
+ * @param msgTimeout zero = the node's setting, as for {@code maxMsgTimeout}
+ * @param rateLimit the number of messages in each {@code rateLimitPeriod}; 0 = no limit
  * @param unusedSince when the channel lost its last consumer, or the epoch if it has a consumer or
  *     {@code expireUnused} is not set. It is stored with the settings but hidden from users
  * @param paused whether the channel is paused; also hidden
@@ -19,10 +23,16 @@ import java.util.regex.Pattern;
 public record ChannelSettings(
     Optional<Integer> maxAttempts,
     String deadLetterTopic,
+    Duration retryDelay,
+    Duration maxRetryDelay,
+    Duration msgTimeout,
+    Duration maxMsgTimeout,
+    int maxInFlight,
     Optional<Integer> traceOneIn,
     Unwanted unwanted,
     Envelope envelope,
     long rateLimit,
+    Duration rateLimitPeriod,
     long rateLimitBytes,
     boolean skip,
     Duration expireUnused,
@@ -37,6 +47,8 @@ public record ChannelSettings(
 
   /** The highest attempt count, which is a 16-bit field on the wire. */
   private static final int ATTEMPTS_MAX = 65_535;
+
+  private static final Duration YEAR = Duration.ofDays(365);
 
   private static final Pattern DURABLE_TOPIC = Pattern.compile("[.a-zA-Z0-9_-]{1,64}");
 
@@ -57,6 +69,41 @@ public record ChannelSettings(
               "Dead-letter topic for messages that reach max-attempts; unset ="
                   + " TOPIC.CHANNEL.dead.");
 
+  static final Setting<Duration> RETRY_DELAY =
+      Setting.of("retry-delay", ValueType.DURATION, Duration.ZERO)
+          .within(Duration.ZERO, YEAR)
+          .describedAs(
+              "How long a message waits after its first requeue, timeout or disconnect. The wait"
+                  + " doubles with each further failure, and varies by up to 20%; 0 = no wait.");
+
+  static final Setting<Duration> MAX_RETRY_DELAY =
+      Setting.of("max-retry-delay", ValueType.DURATION, Duration.ofHours(1))
+          .within(Duration.ofMillis(1), YEAR)
+          .describedAs(
+              "The longest wait before a retry while retry-delay is set, even if a consumer asks"
+                  + " for more.");
+
+  static final Setting<Duration> MSG_TIMEOUT =
+      Setting.of("msg-timeout", ValueType.DURATION, Duration.ZERO)
+          .within(Duration.ZERO, YEAR)
+          .describedAs(
+              "How long a consumer has to finish or touch a message, unless it sets its own"
+                  + " timeout; 0 = the node's --msg-timeout.");
+
+  static final Setting<Duration> MAX_MSG_TIMEOUT =
+      Setting.of("max-msg-timeout", ValueType.DURATION, Duration.ZERO)
+          .within(Duration.ZERO, YEAR)
+          .describedAs(
+              "The longest time that a delivery may take, including touches; 0 = the node's"
+                  + " --max-msg-timeout, or the channel's msg-timeout if that is longer.");
+
+  static final Setting<Integer> MAX_IN_FLIGHT =
+      Setting.of("max-in-flight", ValueType.COUNT, 0)
+          .within(0, Integer.MAX_VALUE)
+          .describedAs(
+              "Maximum number of messages that all consumers together have in flight. Needs a"
+                  + " topic with one partition; 0 = no limit.");
+
   static final Setting<Integer> TRACE_ONE_IN =
       Setting.of("trace-one-in", ValueType.COUNT, 0)
           .within(0, ONE_IN_MAX)
@@ -76,17 +123,20 @@ public record ChannelSettings(
               "The format of delivered messages: none is the body as published, cloudevents"
                   + " is a CloudEvents JSON event with the body, headers and key.");
 
-  static final Setting<Integer> RATE_LIMIT =
-      Setting.of("rate-limit", ValueType.COUNT, 0)
-          .within(0, Integer.MAX_VALUE)
+  static final Setting<MessageRate> RATE_LIMIT =
+      Setting.of("rate-limit", ValueType.MESSAGE_RATE, MessageRate.UNLIMITED)
           .describedAs(
-              "Maximum number of messages delivered per second from each partition; 0 = no limit.");
+              "Maximum number of messages delivered per second, or per minute or hour with /m or"
+                  + " /h. It is the total for all partitions, evenly spaced; 0 = no limit.");
+
+  /** One setting supplies both components. */
+  static final Setting<MessageRate> RATE_LIMIT_PERIOD = RATE_LIMIT;
 
   static final Setting<Long> RATE_LIMIT_BYTES =
       Setting.of("rate-limit-bytes", ValueType.SIZE, 0L)
           .within(0L, Long.MAX_VALUE)
           .describedAs(
-              "Maximum number of bytes delivered per second from each partition; 0 = no limit.");
+              "Maximum number of bytes delivered per second from all partitions; 0 = no limit.");
 
   static final Setting<Boolean> SKIP =
       Setting.of("skip", ValueType.SWITCH, false)
@@ -124,6 +174,7 @@ public record ChannelSettings(
   static final List<Setting<?>> ALL =
       Setting.of(ChannelSettings.class).stream()
           .filter(setting -> !setting.equals(UNUSED_SINCE) && !setting.equals(PAUSED))
+          .distinct()
           .toList();
 
   public static final ChannelSettings DEFAULTS = of(Map.of());
@@ -133,10 +184,16 @@ public record ChannelSettings(
     return new ChannelSettings(
         MAX_ATTEMPTS.findIn(values),
         DEAD_LETTER_TOPIC.valueIn(values),
+        RETRY_DELAY.valueIn(values),
+        MAX_RETRY_DELAY.valueIn(values),
+        MSG_TIMEOUT.valueIn(values),
+        MAX_MSG_TIMEOUT.valueIn(values),
+        MAX_IN_FLIGHT.valueIn(values),
         TRACE_ONE_IN.findIn(values),
         UNWANTED.valueIn(values),
         ENVELOPE.valueIn(values),
-        RATE_LIMIT.valueIn(values),
+        RATE_LIMIT.valueIn(values).count(),
+        RATE_LIMIT_PERIOD.valueIn(values).period(),
         RATE_LIMIT_BYTES.valueIn(values),
         SKIP.valueIn(values),
         EXPIRE_UNUSED.valueIn(values),
@@ -149,6 +206,42 @@ public record ChannelSettings(
   /** Parses only {@code order-by}. */
   public static OrderBy orderByIn(Map<String, String> values) {
     return ORDER_BY.valueIn(values);
+  }
+
+  /** Parses only {@code max-in-flight}. */
+  public static int maxInFlightIn(Map<String, String> values) {
+    return MAX_IN_FLIGHT.valueIn(values);
+  }
+
+  /** The data format that a change of settings needs; an empty string removes a setting. */
+  public static DataFormat formatFor(Map<String, String> change) {
+    String rate = change.getOrDefault(RATE_LIMIT.name(), "");
+    boolean isNew =
+        (!rate.isEmpty() && !MessageRate.parse(rate).isPerSecond())
+            || Stream.of(RETRY_DELAY, MAX_RETRY_DELAY, MSG_TIMEOUT, MAX_MSG_TIMEOUT, MAX_IN_FLIGHT)
+                .anyMatch(setting -> !change.getOrDefault(setting.name(), "").isEmpty());
+    return isNew ? DataFormat.V8 : DataFormat.OLDEST;
+  }
+
+  /** The limit on deliveries per second, which may be a fraction; 0 = no limit. */
+  public double messagesPerSecond() {
+    return (double) rateLimit / rateLimitPeriod.toSeconds();
+  }
+
+  /** Why these settings contradict each other; empty if they do not. */
+  public Optional<String> conflict() {
+    if (retryDelay.compareTo(maxRetryDelay) > 0) {
+      return Optional.of(exceeds(RETRY_DELAY, retryDelay, MAX_RETRY_DELAY, maxRetryDelay));
+    }
+    return !maxMsgTimeout.isZero() && msgTimeout.compareTo(maxMsgTimeout) > 0
+        ? Optional.of(exceeds(MSG_TIMEOUT, msgTimeout, MAX_MSG_TIMEOUT, maxMsgTimeout))
+        : Optional.empty();
+  }
+
+  private static String exceeds(
+      Setting<Duration> setting, Duration value, Setting<Duration> cap, Duration max) {
+    return "%s (%s) must not be longer than %s (%s); change both together"
+        .formatted(setting.name(), setting.write(value), cap.name(), cap.write(max));
   }
 
   /** What the channel is ordered by. In an ordered topic, the default is the partition. */

@@ -109,6 +109,9 @@ record ValueType<T>(
   static final ValueType<LimitBy> LIMIT_BY =
       single("group", LimitBy.FORM, LimitBy::parse, LimitBy::toString);
 
+  static final ValueType<MessageRate> MESSAGE_RATE =
+      single("rate", MessageRate.FORM, MessageRate::parse, MessageRate::toString);
+
   /** Comma-separated numbers, sorted in descending order as in nsqd. */
   static final ValueType<List<Double>> FRACTIONS =
       new ValueType<>(

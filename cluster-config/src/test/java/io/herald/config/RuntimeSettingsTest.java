@@ -3,6 +3,7 @@ package io.herald.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.common.format.DataFormat;
 import io.herald.config.ChannelSettings.Unwanted;
 import java.time.Duration;
 import java.time.Instant;
@@ -35,8 +36,9 @@ class RuntimeSettingsTest {
     assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("ttl", "1s"))
         .isInstanceOf(SettingException.class)
         .hasMessage(
-            "ttl: unknown setting; valid settings are max-attempts, dead-letter-topic, trace-one-in,"
-                + " unwanted, envelope, rate-limit, rate-limit-bytes, skip,"
+            "ttl: unknown setting; valid settings are max-attempts, dead-letter-topic,"
+                + " retry-delay, max-retry-delay, msg-timeout, max-msg-timeout, max-in-flight,"
+                + " trace-one-in, unwanted, envelope, rate-limit, rate-limit-bytes, skip,"
                 + " expire-unused, order-by, order-on-failure");
   }
 
@@ -53,6 +55,40 @@ class RuntimeSettingsTest {
   }
 
   @Test
+  void aRateIsPerSecondMinuteOrHour() {
+    Map.of("5", "5", "5/s", "5", "30/M", "30/m", "7/h", "7/h", "0/h", "0")
+        .forEach(
+            (given, stored) ->
+                assertThat(RuntimeSettings.CHANNEL.checkGiven("rate-limit", given))
+                    .isEqualTo(stored));
+    assertThat(ChannelSettings.of(Map.of("rate-limit", "30/m")).messagesPerSecond()).isEqualTo(0.5);
+    assertThat(ChannelSettings.of(Map.of("rate-limit", "900/h")).messagesPerSecond())
+        .isEqualTo(0.25);
+    for (String invalid : new String[] {"-1", "1.5", "5/", "/m", "5/d", "5/m/h", "3000000000"}) {
+      assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("rate-limit", invalid))
+          .hasMessageEndingWith("such as 50, 100/m or 1000/h");
+    }
+  }
+
+  @Test
+  void onlyValuesThatOlderReleasesWouldMisreadNeedFormat8() {
+    assertThat(ChannelSettings.formatFor(Map.of("rate-limit", "5", "retry-delay", "")))
+        .isEqualTo(DataFormat.OLDEST);
+    assertThat(ChannelSettings.formatFor(Map.of("rate-limit", "5/m"))).isEqualTo(DataFormat.V8);
+    assertThat(ChannelSettings.formatFor(Map.of("max-in-flight", "2"))).isEqualTo(DataFormat.V8);
+  }
+
+  @Test
+  void aValueAboveItsCapIsAConflict() {
+    assertThat(ChannelSettings.of(Map.of("retry-delay", "2h")).conflict().orElseThrow())
+        .contains("retry-delay (2h", "max-retry-delay (1h");
+    assertThat(ChannelSettings.of(Map.of("msg-timeout", "2h", "max-msg-timeout", "1h")).conflict())
+        .isPresent();
+    assertThat(ChannelSettings.of(Map.of("msg-timeout", "2h", "retry-delay", "1h")).conflict())
+        .isEmpty();
+  }
+
+  @Test
   void unsetValuesUseTheDefault() {
     assertThat(TopicSettings.DEFAULTS.retentionAge()).isEmpty();
     assertThat(TopicSettings.DEFAULTS.whenFull()).isEqualTo(TopicSettings.WhenFull.REJECT);
@@ -64,10 +100,16 @@ class RuntimeSettingsTest {
             new ChannelSettings(
                 Optional.of(5),
                 "",
+                Duration.ZERO,
+                Duration.ofHours(1),
+                Duration.ZERO,
+                Duration.ZERO,
+                0,
                 Optional.empty(),
                 Unwanted.WAIT,
                 ChannelSettings.Envelope.NONE,
                 0,
+                Duration.ofSeconds(1),
                 0,
                 false,
                 Duration.ZERO,

@@ -79,8 +79,17 @@ public final class ChannelProtocol {
   /** See {@link Freeze.Writer#check}. */
   public record CheckFreeze(Consumer<Optional<String>> reply) implements Command {}
 
-  /** Gives the channel its current topic and channel settings. */
-  public record Configured(TopicSettings topic, ChannelSettings channel) implements Command {}
+  /**
+   * Gives the channel its current topic and channel settings.
+   *
+   * @param partitions the number of the topic's partitions, including any overflow partition
+   */
+  public record Configured(TopicSettings topic, ChannelSettings channel, int partitions)
+      implements Command {
+    public Configured(TopicSettings topic, ChannelSettings channel) {
+      this(topic, channel, 1);
+    }
+  }
 
   /**
    * Stops the channel so that it can move to another node. The channel first stores its progress

@@ -91,9 +91,17 @@ public sealed interface ConnectionMessage {
   /** Partitions were added to a topic. Its consumers subscribe to the new ones. */
   record TopicExpanded(TopicName topic, TopicSpec spec) implements Message {}
 
-  /** The partition has accepted the subscription. FIN, REQ, TOUCH and RDY go to {@code channel}. */
-  record Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel)
-      implements Message, NodeMessage {}
+  /**
+   * The partition has accepted the subscription. FIN, REQ, TOUCH and RDY go to {@code channel}.
+   *
+   * @param timeoutMillis the message timeout under the channel's settings; 0 from an older release
+   */
+  record Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel, long timeoutMillis)
+      implements Message, NodeMessage {
+    public Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel) {
+      this(partition, channel, 0);
+    }
+  }
 
   /**
    * A partition's channel is moving to another node or has failed. The connection must resubscribe,

@@ -8,6 +8,7 @@ import io.herald.protocol.message.Headers;
  * A consumer that is subscribed to a channel.
  *
  * @param messageTimeoutMillis time after which an unfinished message is requeued
+ * @param hasOwnTimeout whether the client chose that time; otherwise, a channel's setting wins
  * @param isPolled whether the consumer polls with separate requests instead of keeping a connection
  * @param isDeadLetterDenied whether the consumer may not publish to the default dead-letter topic;
  *     if so, its messages are dead-lettered only if an admin has configured dead-lettering
@@ -20,7 +21,8 @@ public record Subscriber(
     Headers.Layout headers,
     HeaderFilter filter,
     boolean isPolled,
-    boolean isDeadLetterDenied) {
+    boolean isDeadLetterDenied,
+    boolean hasOwnTimeout) {
   /**
    * Maximum message bytes queued for a connection; delivery stops at this limit. For a connection
    * on another node, this is the minimum size of the send window, which can grow.
@@ -32,6 +34,28 @@ public record Subscriber(
 
   /** After writing this many bytes, a connection asks the channel for more messages. */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
+
+  /** Creates a consumer with its node's timeout. */
+  public Subscriber(
+      long id,
+      ActorRef<ConnectionMessage> connection,
+      ClientStats stats,
+      long messageTimeoutMillis,
+      Headers.Layout headers,
+      HeaderFilter filter,
+      boolean isPolled,
+      boolean isDeadLetterDenied) {
+    this(
+        id,
+        connection,
+        stats,
+        messageTimeoutMillis,
+        headers,
+        filter,
+        isPolled,
+        isDeadLetterDenied,
+        false);
+  }
 
   /** Percentage of the messages to deliver; 0 = all. */
   public int sampleRate() {
@@ -51,12 +75,21 @@ public record Subscriber(
         headers,
         filter,
         isPolled,
-        isDeadLetterDenied);
+        isDeadLetterDenied,
+        hasOwnTimeout);
   }
 
   /** A copy that receives its messages through another actor. */
   public Subscriber at(ActorRef<ConnectionMessage> relay) {
     return new Subscriber(
-        id, relay, stats, messageTimeoutMillis, headers, filter, isPolled, isDeadLetterDenied);
+        id,
+        relay,
+        stats,
+        messageTimeoutMillis,
+        headers,
+        filter,
+        isPolled,
+        isDeadLetterDenied,
+        hasOwnTimeout);
   }
 }

@@ -12,7 +12,6 @@ import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.channel.Outboxes.Outbox;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Outcomes.Outcome;
-import io.herald.broker.delivery.RateLimit;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.request.FailMessages;
 import io.herald.broker.request.Settlement;
@@ -72,6 +71,7 @@ final class Delivery {
   private final OldestMessage oldest;
   final BatchSource batches;
   final GiveUps giveUps;
+  final ChannelRate rate;
   final UnreadableRanges unreadable;
   private final OrderingMonitor monitor;
   private final MessageFetch redeliveries;
@@ -92,8 +92,6 @@ final class Delivery {
   private long filtersApplied;
   private long filteredSinceMillis;
   private boolean isFinishingUnwanted;
-  private final RateLimit messagesPerSecond = new RateLimit();
-  private final RateLimit bytesPerSecond = new RateLimit();
   private CloudEvents envelope; // null = messages are delivered as published
   private long ttlMillis; // 0 = messages never expire
   private boolean isSkipping;
@@ -143,6 +141,7 @@ final class Delivery {
     this.batches = new BatchSource(context, ledger, deferred);
     this.oldest = new OldestMessage(context, ledger, batches, times, this.stats);
     this.giveUps = new GiveUps(context, this.stats);
+    this.rate = new ChannelRate(context, ledger);
     this.unreadable = new UnreadableRanges(context, ledger);
     this.order = new ChannelOrder(context, ledger, unreadable);
     this.waiting = new WaitingBatches(topic, ledger.order());
@@ -194,12 +193,11 @@ final class Delivery {
         : Long.MAX_VALUE;
   }
 
-  void configure(ChannelSettings settings) {
+  void configure(ChannelSettings settings, int partitions) {
     finishesUnwanted = settings.unwanted() == Unwanted.FINISH;
     applyFilters(false);
     order.configure(settings);
-    messagesPerSecond.set((double) settings.rateLimit());
-    bytesPerSecond.set((double) settings.rateLimitBytes());
+    rate.configure(settings, partitions);
     isSkipping = settings.skip();
     envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
     settlements.configure(topic, name, settings);
@@ -326,9 +324,7 @@ final class Delivery {
     long wanted = Math.max(sentBytes, awaitedBytes);
     int fitting = deliveryMemory.allowance(wanted);
     awaitedBytes = fitting == Integer.MAX_VALUE ? 0 : wanted;
-    long bytes = bytesPerSecond.left(now);
-    long messages = (bytes + messageBytes - 1) / messageBytes; // rounded up
-    ledger.allow((int) Math.min(Math.min(messages, fitting), messagesPerSecond.left(now)));
+    ledger.allow(Math.min(fitting, rate.allowance().allowed(messageBytes, now)));
   }
 
   /** When to try again if a rate limit, low memory or a suspension is delaying deliveries. */
@@ -339,14 +335,14 @@ final class Delivery {
 
     return isSuspended || memory.isThrottling() || awaitedBytes > 0
         ? NodeClock.millis() + Timeouts.DELIVERY_RETRY.toMillis()
-        : Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis());
+        : rate.nextRefillMillis();
   }
 
   /** Time of the next check for messages that are due, timed out or expired. */
   long nextWakeMillis() {
     long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
     next = Math.min(next, Math.min(finishUnwantedFromMillis(), delayLimit.nextMillis()));
-    next = Math.min(next, waiting.nextCheckMillis());
+    next = Math.min(next, Math.min(waiting.nextCheckMillis(), rate.nextLoanMillis()));
     next = Math.min(next, ledger.scheduleLimits(batches.hasUnread() && !batches.isStalled()));
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
   }
@@ -447,6 +443,10 @@ final class Delivery {
     filtered = null; // a batch can be large, and the next round may not start for a long time
     offered = batches.isBufferEmpty() ? null : offered;
     outboxes.send();
+    if (rate.isBorrowing()) {
+      boolean isOpen = ledger.consumerCount() > 0 && !ledger.isPaused() && !isSuspended;
+      rate.borrow(isOpen && (ledger.readyCount() > 0 || isAnyDeliverable()), now);
+    }
     confirmReadyCounts();
   }
 
@@ -542,7 +542,7 @@ final class Delivery {
   }
 
   private boolean isRateLimited() {
-    return Math.min(messagesPerSecond.nextMillis(), bytesPerSecond.nextMillis()) != Long.MAX_VALUE;
+    return rate.allowance().isExhausted();
   }
 
   /** Whether any of the waiting messages may be for this consumer. */
@@ -709,8 +709,7 @@ final class Delivery {
   }
 
   private void addToOutbox(long consumer, FrameSlice slice, long firstOffset, MessageBatch batch) {
-    messagesPerSecond.used(slice.count());
-    bytesPerSecond.used(slice.sizeBytes());
+    rate.used(slice.count(), slice.sizeBytes());
     Headers headers = batch.metadata().headers();
     FrameSlice stamped = slice.withTimestamps(firstOffset, headers);
     FrameSlice sent = envelope == null ? stamped : stamped.wrapped(firstOffset, batch, envelope);
@@ -825,7 +824,7 @@ final class Delivery {
   private long obstacles() {
     return Obstacle.SUSPENDED.bitIf(isSuspended || ledger.isPaused())
         | Obstacle.UNREADABLE.bitIf(batches.isStalled() || !unreadable.isEmpty())
-        | Obstacle.RATE_LIMIT.bitIf(isRateLimited())
+        | Obstacle.RATE_LIMIT.bitIf(isRateLimited() || ledger.isWindowFull())
         | Obstacle.MEMORY.bitIf(awaitedBytes > 0 || ledger.isLowOnMemory())
         | Obstacle.NO_CAPACITY.bitIf(ledger.capacity() == 0)
         | Obstacle.DEAD_LETTERS.bitIf(ledger.hasDeadLetters())

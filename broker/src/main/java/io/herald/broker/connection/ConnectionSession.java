@@ -672,7 +672,8 @@ final class ConnectionSession {
             sub.isYouzan() ? client.headers().binary(sub.kind() != Sub.Kind.SUB) : client.headers(),
             filter,
             false,
-            authentication != null && !authentication.allowsDeadLetters(sub));
+            authentication != null && !authentication.allowsDeadLetters(sub),
+            client.hasOwnTimeout());
     FairScheduler.chargeActorTo(new ClientsOf(sub.topic()));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
     if (sub.kind() == Sub.Kind.SUB_ORDERED || !sub.start().isEmpty()) {

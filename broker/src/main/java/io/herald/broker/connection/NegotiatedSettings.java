@@ -25,6 +25,8 @@ import java.util.List;
  *
  * @param featureNegotiation whether the reply to IDENTIFY is JSON
  * @param heartbeatMillis time between heartbeats; 0 = no heartbeats
+ * @param hasOwnTimeout whether the client has set {@code messageTimeoutMillis}, or times its
+ *     touches by it
  * @param outputBufferMillis how long the server may buffer output; 0 = no buffering
  * @param messageIds whether an OK contains the message ID
  * @param timestamps whether the client asked if it may publish with timestamps
@@ -36,6 +38,7 @@ record NegotiatedSettings(
     boolean featureNegotiation,
     long heartbeatMillis,
     long messageTimeoutMillis,
+    boolean hasOwnTimeout,
     long outputBufferBytes,
     long outputBufferMillis,
     Headers.Layout headers,
@@ -78,6 +81,7 @@ record NegotiatedSettings(
         false,
         HEARTBEAT_DEFAULT.toMillis(),
         broker.msgTimeout().toMillis(),
+        false,
         OUTPUT_BUFFER_BYTES_DEFAULT,
         broker.outputBufferTimeout().toMillis(),
         Headers.Layout.NONE,
@@ -175,6 +179,7 @@ record NegotiatedSettings(
       @JsonProperty("deflate_level") long deflateLevel,
       @JsonProperty("sample_rate") long sampleRate,
       @JsonProperty("msg_timeout") long msgTimeout,
+      @JsonProperty("auto_touch") boolean autoTouch,
       @JsonProperty("topology_zone") String topologyZone,
       @JsonProperty("topology_region") String topologyRegion,
       @JsonProperty("extend_support") Boolean extendSupport,
@@ -214,6 +219,7 @@ record NegotiatedSettings(
               current.messageTimeoutMillis,
               MESSAGE_TIMEOUT_MILLIS_MIN,
               broker.maxMsgTimeout().toMillis()),
+          current.hasOwnTimeout || msgTimeout != 0 || autoTouch,
           bufferBytes,
           bufferMillis,
           headerLayout(),

@@ -31,6 +31,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
@@ -97,7 +98,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    *
    * @param max the maximum number of messages, at least 1
    * @param maxWait how long to wait for the first message
-   * @param messageTimeout when unfinished messages are redelivered; empty = the node's setting
+   * @param messageTimeout when unfinished messages are redelivered; empty = the channel's setting
    * @param responded completes when the response is built or has failed. Only then are the messages
    *     reported as written to the client, so channels cannot send faster than responses are
    *     encoded
@@ -109,19 +110,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       Duration maxWait,
       Optional<Duration> messageTimeout,
       ClientStats client,
-      CompletionStage<?> responded) {
-
-    private ReceiveRequest within(BrokerSettings settings) {
-      Duration longest = settings.maxMsgTimeout();
-      Duration timeout = messageTimeout.orElse(settings.msgTimeout());
-      if (timeout.compareTo(longest) > 0) {
-        String message = "timeout: must be at most %s (--max-msg-timeout)";
-        throw new BrokerException(Reason.INVALID, message.formatted(GoDuration.format(longest)));
-      }
-      return new ReceiveRequest(
-          topic, channel, max, maxWait, Optional.of(timeout), client, responded);
-    }
-  }
+      CompletionStage<?> responded) {}
 
   /**
    * A message for the client.
@@ -130,6 +119,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    * @param attempts the number of deliveries, including this one
    * @param key the partition key; empty = none
    * @param headers as JSON; empty = none
+   * @param timeoutAtMillis when it is redelivered unless the client settles or touches it
    */
   public record Received(
       long id,
@@ -138,10 +128,11 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       int attempts,
       String key,
       String headers,
-      byte[] body) {
+      byte[] body,
+      long timeoutAtMillis) {
 
     /** Parses a frame in the {@link Headers.Layout#WITH_KEY} layout. */
-    private static Received of(long consumer, byte[] frames, int at) {
+    private static Received of(long consumer, byte[] frames, int at, long timeoutAtMillis) {
       int from = at + MessageFrame.HEADER_BYTES;
       ByteBuffer rest = ByteBuffer.wrap(frames, from, MessageFrame.next(frames, at) - from);
       MessageFrame.Extras extras = MessageFrame.Extras.read(MessageFrame.type(frames, at), rest);
@@ -154,7 +145,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
           MessageFrame.attempts(frames, at),
           extras.key(),
           extras.headers(),
-          body);
+          body,
+          timeoutAtMillis);
     }
   }
 
@@ -177,11 +169,13 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** One partition's channel. */
   private static final class Link {
     final ActorRef<ChannelProtocol.Command> channel;
+    final long timeoutMillis;
     int unanswered;
     int inFlight;
     long unreportedBytes; // received, but not yet reported as written to the client
 
-    Link(ActorRef<ChannelProtocol.Command> channel) {
+    Link(ActorRef<ChannelProtocol.Command> channel, long timeoutMillis) {
+      this.timeoutMillis = timeoutMillis;
       this.channel = channel;
     }
   }
@@ -193,6 +187,8 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private final ReceiveRequest request;
   private CompletableFuture<List<Received>> answer;
   private final long id;
+  private final long timeoutMillis; // the client's or the node's, before the channel's settings
+  private final long nodeTimeoutMillisMax;
   private final int partitions;
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(new Shares()); // used while RECEIVING
@@ -207,6 +203,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private PolledConsumer(
       ActorContext<Object> context,
       TimerScheduler<Object> timers,
+      BrokerSettings settings,
       Connections connections,
       TopicDirectory directory,
       ActorRef<TopicsProtocol.Command> topics,
@@ -225,8 +222,13 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     this.request = request;
     this.answer = answer;
     this.id = Connections.nextSecretId();
-    ActorRef<ConnectionMessage> self = context.getSelf().narrow();
-    long timeoutMillis = request.messageTimeout().orElseThrow().toMillis();
+    this.timeoutMillis = request.messageTimeout().orElse(settings.msgTimeout()).toMillis();
+    this.nodeTimeoutMillisMax = settings.maxMsgTimeout().toMillis();
+    subscribe(topics);
+  }
+
+  private void subscribe(ActorRef<TopicsProtocol.Command> topics) {
+    ActorRef<ConnectionMessage> self = getContext().getSelf().narrow();
     connections.add(id, self);
     count();
     topics.tell(
@@ -241,13 +243,15 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                 Headers.Layout.WITH_KEY,
                 HeaderFilter.NONE,
                 true,
-                false),
+                false,
+                request.messageTimeout().isPresent()),
             count ->
                 unforeseen.tryGrow(Part.SUBSCRIPTION, heapBytes(count) - heapBytes(partitions))));
+    CompletableFuture<List<Received>> awaited = answer;
     var unused =
-        answer.whenComplete(
+        awaited.whenComplete(
             (taken, failure) -> {
-              if (answer.isCancelled()) {
+              if (awaited.isCancelled()) {
                 self.tell(Drain.INSTANCE);
               }
             });
@@ -265,7 +269,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    *     immediately, because many more requests can arrive before this consumer has subscribed
    * @param answer completes with the messages (none on a timeout), or fails with a {@link
    *     BrokerException}. Canceling it returns the messages to the channel
-   * @throws BrokerException if the requested timeout is too long or the node is low on memory
+   * @throws BrokerException if the node is low on memory
    */
   public static Behavior<Object> create(
       BrokerSettings settings,
@@ -275,7 +279,6 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       ReceiveRequest request,
       int partitions,
       CompletableFuture<List<Received>> answer) {
-    ReceiveRequest allowed = request.within(settings);
     ClientMemory memory = connections.memory().of(request.topic());
     if (memory.isLow()) {
       memory.budget().reportShortage();
@@ -294,10 +297,11 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                     new PolledConsumer(
                         context,
                         timers,
+                        settings,
                         connections,
                         directory,
                         topics,
-                        allowed,
+                        request,
                         partitions,
                         counted,
                         handOver.getAndSet(null))));
@@ -327,13 +331,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       deliver.slices().forEach(slice -> receive(deliver.partition(), slice));
       shares.delivered(deliver.partition(), messages.size() - before);
     } else if (message instanceof Subscribed subscribed) {
-      if (phase == Phase.RECEIVING && links.isEmpty() && isWaitShort()) {
-        timers.startSingleTimer(Timer.TOO_LATE, request.maxWait());
-      }
-      links.put(subscribed.partition(), new Link(subscribed.channel()));
-      shares.join(subscribed.partition());
-      requestMessages(false);
-      count();
+      return onSubscribed(subscribed);
     } else if (message instanceof ReadySet set) {
       onReadySet(set);
     } else if (message instanceof MoreWaits more) {
@@ -362,8 +360,31 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     return proceed();
   }
 
-  private Behavior<Object> fail(String reason) {
-    answer.completeExceptionally(new BrokerException(Reason.NOT_AVAILABLE, reason));
+  private Behavior<Object> onSubscribed(Subscribed subscribed) {
+    long granted = subscribed.timeoutMillis();
+    long longest = Math.max(granted, nodeTimeoutMillisMax);
+    boolean isFirst = phase == Phase.RECEIVING && links.isEmpty();
+    links.put(
+        subscribed.partition(),
+        new Link(subscribed.channel(), granted > 0 ? granted : timeoutMillis));
+    if (isFirst && request.messageTimeout().isPresent() && timeoutMillis > longest) {
+      String message = "timeout: must be at most %s (max-msg-timeout of the channel or the node)";
+      return fail(Reason.INVALID, message.formatted(GoDuration.format(Duration.ofMillis(longest))));
+    } else if (isFirst && isWaitShort()) {
+      timers.startSingleTimer(Timer.TOO_LATE, request.maxWait());
+    }
+    shares.join(subscribed.partition());
+    requestMessages(false);
+    count();
+    return proceed();
+  }
+
+  private Behavior<Object> fail(String message) {
+    return fail(Reason.NOT_AVAILABLE, message);
+  }
+
+  private Behavior<Object> fail(Reason reason, String message) {
+    answer.completeExceptionally(new BrokerException(reason, message));
     return Behaviors.stopped();
   }
 
@@ -396,7 +417,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     for (int at = slice.from();
         link != null && at < slice.to();
         at = MessageFrame.next(slice.array(), at)) {
-      messages.add(Received.of(id, slice.array(), at));
+      messages.add(Received.of(id, slice.array(), at, NodeClock.millis() + link.timeoutMillis));
       link.inFlight++;
       link.unreportedBytes += MessageFrame.next(slice.array(), at) - at;
     }

@@ -88,15 +88,23 @@ public final class ChannelLedger {
   private final Isolation isolation;
   private final Counters recoveredCounters;
   private OffsetRanges lost = OffsetRanges.EMPTY;
+  private long respondedMillis;
+  private long pacedMillis;
 
   /** Creates the ledger of an unordered channel. */
   public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random) {
     this(limits, recovered, random, Order.NONE);
   }
 
-  /** Recovers a ledger from a stored cursor. Unfinished messages will be redelivered. */
   public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random, Order rule) {
+    this(limits, recovered, random, rule, Policy.NONE);
+  }
+
+  /** Recovers a ledger from a stored cursor. Unfinished messages will be redelivered. */
+  public ChannelLedger(
+      Limits limits, CursorState recovered, RandomGenerator random, Order rule, Policy policy) {
     this.limits = limits;
+    pacedMillis = recovered.counters().pacedMillis();
     recoveredCounters = recovered.counters();
     messages = new UnfinishedMessages(recovered.ackFloor());
     changes = new CursorChanges(this, recovered);
@@ -105,11 +113,15 @@ public final class ChannelLedger {
     redeliveries = new Redeliveries(messages, deadLetters, dispatcher);
     isolation = new Isolation(messages, redeliveries, dispatcher);
     order = new KeyOrder(this, rule);
-    window = new InFlightWindow(this);
+    window = new InFlightWindow(this, random);
     parked = new ParkedMessages(this, recovered.parked());
     newMessages = new NewMessages(this, recovered);
     redeliveries.recover(recovered, order);
     order.configure(rule);
+    policy(policy);
+    if (policy.delaysRetries()) {
+      redeliveries.suspectRecovered();
+    }
   }
 
   // ---- consumers
@@ -166,7 +178,7 @@ public final class ChannelLedger {
       return 0;
     }
     int inFlight = gone.inFlight;
-    window.releaseAll(gone, reason);
+    window.releaseAll(gone, reason, respondedMillis);
     isolation.consumerLeft(gone);
     dispatcher.remove(gone);
     deadLetters.consumerLeft(consumer);
@@ -207,8 +219,9 @@ public final class ChannelLedger {
     dispatcher.ready(consumer, 0, true);
   }
 
-  /** Sets the time of the FINs and REQs that follow, which is used to measure consumer speed. */
+  /** Sets the time of the FINs, REQs and disconnects that follow. */
   public void respondingAt(long nowMillis) {
+    respondedMillis = nowMillis;
     dispatcher.slow.timeIs(nowMillis);
   }
 
@@ -269,6 +282,33 @@ public final class ChannelLedger {
   /** Limits how many messages may be delivered now, regardless of consumer capacity. */
   public void allow(int deliveries) {
     window.allow(deliveries);
+  }
+
+  /** Records that a slow rate limit has let a message through, so that a restart remembers it. */
+  public void notePaced(long nowMillis) {
+    pacedMillis = nowMillis;
+    changes.requireFlush();
+  }
+
+  /** Sets the policy for later deliveries and failures. */
+  public void policy(Policy policy) {
+    window.policy = policy;
+  }
+
+  /**
+   * Applies the policy to a consumer's timeout, and returns the result.
+   *
+   * @param givenMillis the consumer's own timeout if {@code isOwn}, and otherwise its node's
+   */
+  public long applyTimeout(long consumer, long givenMillis, boolean isOwn) {
+    long millis = window.policy.timeoutMillis(givenMillis, isOwn, limits);
+    dispatcher.find(consumer).msgTimeoutMillis = millis;
+    return millis;
+  }
+
+  /** Whether the policy's max-in-flight is reached. */
+  public boolean isWindowFull() {
+    return window.room() <= 0;
   }
 
   /** Sets the number of failed deliveries after which a message is dead-lettered; 0 = never. */
@@ -1032,7 +1072,8 @@ public final class ChannelLedger {
     return new Counters(
         recoveredCounters.requeued() + window.requeues,
         recoveredCounters.timedOut() + window.timeouts,
-        redeliveries.longestDelayMillis());
+        redeliveries.longestDelayMillis(),
+        pacedMillis);
   }
 
   public long timeoutCount() {

@@ -38,6 +38,7 @@ final class CursorChanges {
   private long begunNumber; // see CursorAdvanced.number
   private long confirmedNumber;
   private boolean isDirty;
+  private boolean isRequired; // whether to flush even if no message has changed
   private long droppedCount;
   private long flushedDroppedCount;
   private MessageObserver observer; // null unless tracing is enabled
@@ -113,6 +114,10 @@ final class CursorChanges {
     isDirty = true;
   }
 
+  void requireFlush() {
+    isRequired = true;
+  }
+
   /** Records that messages were dropped before a client finished them. */
   void dropped(long count) {
     droppedCount += count;
@@ -124,6 +129,7 @@ final class CursorChanges {
 
   boolean isPresent() {
     return isDirty
+        || isRequired
         || ledger.parked.hasUnstored()
         || ledger.order.hasUnstored()
         || !isFlushedTo(ledger.ackFloor(), messages.end());
@@ -176,9 +182,10 @@ final class CursorChanges {
     // Write even an empty flush if ordering keys wait for it, because their next messages are
     // delivered only after the write is confirmed.
     boolean isNeeded = !isNothingListed || !isNothingRetired || ledger.order.isStoring();
-    if (isFlushedTo(floor, readTo) && !isNeeded) {
+    if (isFlushedTo(floor, readTo) && !isNeeded && !isRequired) {
       return null;
     }
+    isRequired = false;
     return new CursorAdvanced(
         floor,
         ranges,

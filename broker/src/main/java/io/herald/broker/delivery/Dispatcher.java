@@ -51,7 +51,7 @@ final class Dispatcher {
   static final class ConsumerShare {
     final long id;
     final int slot; // index in bySlot; each in-flight message records it
-    final long msgTimeoutMillis;
+    long msgTimeoutMillis;
     final int sampleRate; // percent; 0 = no sampling
     final Ring ring;
     final Silence silence = new Silence();

@@ -11,6 +11,7 @@ import io.herald.common.retry.Backoff;
 import io.herald.persistence.timeline.MessageEvent;
 import java.time.Duration;
 import java.util.function.LongPredicate;
+import java.util.random.RandomGenerator;
 
 /**
  * The messages that consumers have in flight, and how many more they may receive now.
@@ -33,6 +34,8 @@ final class InFlightWindow {
   private final Dispatcher dispatcher;
   private final CursorChanges changes;
   private final KeyOrder order;
+  private final RandomGenerator random;
+  Policy policy = Policy.NONE;
   private long deadlineBound = Long.MAX_VALUE; // lower bound of all deadlines
   private long lastScanMillis;
   private boolean paused;
@@ -43,7 +46,8 @@ final class InFlightWindow {
   int highestAttempt = 1;
 
   /** Called from the ledger's constructor, after the fields read here have been assigned. */
-  InFlightWindow(ChannelLedger ledger) {
+  InFlightWindow(ChannelLedger ledger, RandomGenerator random) {
+    this.random = random;
     this.limits = ledger.limits;
     this.messages = ledger.messages;
     this.redeliveries = ledger.redeliveries;
@@ -71,13 +75,18 @@ final class InFlightWindow {
 
   /** Whether delivery is currently blocked, regardless of consumer capacity. */
   boolean isClosed() {
-    return paused || allowance <= 0;
+    return paused || allowance <= 0 || room() <= 0;
+  }
+
+  /** How many more messages the channel's max-in-flight allows. */
+  int room() {
+    return policy.maxInFlight() == 0 ? Integer.MAX_VALUE : policy.maxInFlight() - count();
   }
 
   /** How many messages could be delivered now, in addition to those being fetched. */
   int capacity() {
     int fetching = messages.count(FETCHING) - redeliveries.unreadable.size();
-    long free = Math.min(dispatcher.spare(), allowance) - fetching;
+    long free = Math.min(dispatcher.spare(), Math.min(allowance, room())) - fetching;
     return paused ? 0 : (int) Math.max(0, Math.min(free, Integer.MAX_VALUE));
   }
 
@@ -163,13 +172,11 @@ final class InFlightWindow {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
       deadLetters.add(offset, slots, i, DeadLetterReason.REQUEUED);
     } else if (delay <= 0 || deadLetters.isExhausted(failures)) {
-      release(offset, slots, i, DeadLetterReason.REQUEUED, now);
-    } else if (redeliveries.hasRoomToDefer(limits.maxDeferred())) {
+      release(offset, slots, i, DeadLetterReason.REQUEUED, now, now);
+    } else if (policy.delaysRetries() || redeliveries.hasRoomToDefer(limits.maxDeferred())) {
       released(offset, slots, i, DeadLetterReason.REQUEUED);
-      messages.state(slot, DEFERRED);
-      slots.time[i] = now + delay;
-      redeliveries.noteDelay(delay);
-      redeliveries.defer(offset, now + delay);
+      slots.delivered[i] = now;
+      retry(offset, slots, i, DeadLetterReason.REQUEUED, delay, now);
     } else {
       return false;
     }
@@ -186,10 +193,14 @@ final class InFlightWindow {
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);
     dispatcher.slow.alive(recipient.client);
-    long cap = slots.delivered[i] + limits.maxMsgTimeoutMillis();
-    slots.time[i] = Math.min(now + recipient.msgTimeoutMillis, cap);
-    deadlineBound = Math.min(deadlineBound, slots.time[i]);
+    long extended = Math.min(now + recipient.msgTimeoutMillis, lastDeadline(slots.delivered[i]));
+    slots.time[i] = Math.max(slots.time[i], extended); // a lowered setting must not cut a job short
     return true;
+  }
+
+  /** The time beyond which no touch extends a delivery that began at {@code deliveredMillis}. */
+  long lastDeadline(long deliveredMillis) {
+    return deliveredMillis + policy.timeoutMillisMax(limits);
   }
 
   int expire(long now) {
@@ -207,7 +218,7 @@ final class InFlightWindow {
           if (slots.time[i] <= now) {
             timeouts++;
             dispatcher.slow.timedOut(dispatcher.at(slots.consumer[i]));
-            release(offset, slots, i, DeadLetterReason.TIMED_OUT, now);
+            release(offset, slots, i, DeadLetterReason.TIMED_OUT, now, now);
           } else {
             deadlineBound = Math.min(deadlineBound, slots.time[i]);
           }
@@ -221,14 +232,14 @@ final class InFlightWindow {
         : Math.max(deadlineBound, lastScanMillis + ChannelLedger.SCAN_GAP_MILLIS);
   }
 
-  void releaseAll(ConsumerShare consumer, DeadLetterReason reason) {
+  void releaseAll(ConsumerShare consumer, DeadLetterReason reason, long now) {
     if (consumer.inFlight == 0) {
       return;
     }
     messages.forEach(
         (offset, slots, i) -> {
           if (slots.state[i] == IN_FLIGHT && slots.consumer[i] == consumer.slot) {
-            release(offset, slots, i, reason, slots.delivered[i]);
+            release(offset, slots, i, reason, slots.delivered[i], now);
           }
         });
   }
@@ -294,17 +305,35 @@ final class InFlightWindow {
   }
 
   private void release(
-      long offset, MessageSlots slots, int i, DeadLetterReason reason, long since) {
+      long offset, MessageSlots slots, int i, DeadLetterReason reason, long since, long now) {
     released(offset, slots, i, reason);
     slots.delivered[i] = since;
     Report report = deadLetters.report(offset);
     if (report != null && slots.failures[i] >= report.attemptsMax()) {
       deadLetters.add(offset, slots, i, reason);
     } else {
-      redeliveries.requeue(offset, slots, i, reason);
+      retry(offset, slots, i, reason, 0, now);
     }
     if (report != null) {
       deadLetters.recordReason(offset, report.why(), redeliveries.pressure);
+    }
+  }
+
+  /** Defers or queues a message whose delivery has ended. Only failures wait. */
+  private void retry(
+      long offset, MessageSlots slots, int i, DeadLetterReason reason, long requested, long now) {
+    boolean mayWait =
+        reason != DeadLetterReason.NOT_FINISHED
+            && !deadLetters.isExhausted(slots.failures[i])
+            && redeliveries.hasRoomToDefer(limits.maxDeferred());
+    long delay = mayWait ? policy.retryDelayMillis(slots.failures[i], requested, random) : 0;
+    if (delay > 0) {
+      messages.state(slots, i, DEFERRED);
+      slots.time[i] = now + delay;
+      redeliveries.noteDelay(delay);
+      redeliveries.defer(offset, now + delay);
+    } else {
+      redeliveries.requeue(offset, slots, i, reason);
     }
   }
 

@@ -112,9 +112,17 @@ public final class LedgerView {
    * @param depth the channel's depth, which includes the unread messages
    */
   public long processable(long depth) {
-    return ledger.isPaused()
-        ? ledger.inFlightCount()
-        : ledger.order.processable(depth - ledger.waitingCount());
+    long allowed = (long) ledger.inFlightCount() + Math.max(0, ledger.window.room());
+    long possible = ledger.order.processable(depth - ledger.waitingCount());
+    if (ledger.isPaused()) {
+      return ledger.inFlightCount();
+    }
+    return ledger.window.policy.maxInFlight() == 0 ? possible : Math.min(possible, allowed);
+  }
+
+  /** Whether no touch can extend the timeout of a message that is in flight. */
+  public boolean isAtMaxTimeout(MessageState inFlight) {
+    return inFlight.untilMillis() >= ledger.window.lastDeadline(inFlight.sinceMillis());
   }
 
   /**

@@ -30,6 +30,12 @@ public final class RateLimit {
     left = Math.min(left, saved());
   }
 
+  /** Makes the bucket refill from empty, starting at this time. */
+  void emptyAt(long millis) {
+    left = 0;
+    lastMillis = millis;
+  }
+
   private double saved() {
     return Math.max(1, perSecond * burstMillis / MILLIS_PER_SECOND);
   }

@@ -110,7 +110,7 @@ final class Redeliveries {
         long due = isListed ? pending.dueMillis(next) : 0;
         next += isListed ? 1 : 0;
         messages.appendRecovered(offset, due > 0 ? DEFERRED : WAITING, attempts, failures, due);
-        if (failures > 0 && due == 0) { // only a REQ leaves a due time
+        if (failures > 0 && due == 0) { // a due time indicates a REQ
           messages.strikes(messages.find(offset), Strikes.RECOVERED);
         }
         if (due == PendingDeadLetters.BLOCKED_DUE_MILLIS) {
@@ -124,6 +124,19 @@ final class Redeliveries {
     }
     messages.skipTo(cursor.readTo());
     order.recovered();
+  }
+
+  /**
+   * Gives all recovered failures a strike. If the channel delays retries, a due time does not show
+   * that the consumer has responded.
+   */
+  void suspectRecovered() {
+    messages.forEach(
+        (offset, slots, i) -> {
+          if (slots.failures[i] > 0) {
+            slots.strikes[i] = Strikes.RECOVERED;
+          }
+        });
   }
 
   int waiting() {

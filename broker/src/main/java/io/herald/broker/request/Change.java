@@ -2,6 +2,8 @@ package io.herald.broker.request;
 
 import akka.Done;
 import akka.pattern.StatusReply;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.LedgerView;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
@@ -10,6 +12,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -155,8 +158,19 @@ public interface Change extends TopicRequest {
       ChannelName channel, byte kind, List<Long> ids, long delayMillis, long consumer)
       implements ChannelRequest, Change {
 
-    /** The IDs of messages that are not, or are no longer, in flight to that client. */
-    public record Settled(List<Long> notInFlight) implements PartitionResult {}
+    /**
+     * The outcome.
+     *
+     * @param notInFlight the messages that are not, or are no longer, in flight to that client
+     * @param timeoutAtMillis when the first of the touched messages times out; 0 if there is none
+     * @param isAtMaxTimeout whether further touches cannot extend that time
+     */
+    public record Settled(List<Long> notInFlight, long timeoutAtMillis, boolean isAtMaxTimeout)
+        implements PartitionResult {
+      public Settled(List<Long> notInFlight) {
+        this(notInFlight, 0, false);
+      }
+    }
 
     @Override
     public boolean isSettlement() {
@@ -175,11 +189,22 @@ public interface Change extends TopicRequest {
 
     @Override
     public void handle(ChannelAccess access, ReplyTarget replyTo) {
+      List<Long> notInFlight =
+          ids.stream()
+              .filter(id -> !access.settle(consumer, kind, MessageId.offset(id), delayMillis))
+              .toList();
+      ChannelLedger ledger = access.ledger();
+      LedgerView view = ledger.view();
       replyTo.answer(
-          new Settled(
-              ids.stream()
-                  .filter(id -> !access.settle(consumer, kind, MessageId.offset(id), delayMillis))
-                  .toList()));
+          ids.stream()
+              .map(MessageId::offset)
+              .filter(offset -> ledger.isInFlight(consumer, offset))
+              .map(view::at)
+              .min(Comparator.comparingLong(LedgerView.MessageState::untilMillis))
+              .map(
+                  first ->
+                      new Settled(notInFlight, first.untilMillis(), view.isAtMaxTimeout(first)))
+              .orElseGet(() -> new Settled(notInFlight)));
     }
   }
 }

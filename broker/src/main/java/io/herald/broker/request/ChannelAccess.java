@@ -3,6 +3,8 @@ package io.herald.broker.request;
 import akka.Done;
 import akka.pattern.StatusReply;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.RateBudget;
+import io.herald.broker.delivery.RateLoan;
 import io.herald.broker.delivery.Seek;
 import io.herald.broker.stats.ClientStats;
 import io.herald.persistence.cursor.CursorState.Seeks;
@@ -93,6 +95,9 @@ public interface ChannelAccess {
    */
   void unblock(
       List<Long> offsets, boolean isRetry, Runnable done, Consumer<BrokerException> rejected);
+
+  /** Serves a partition's request for a part of the channel's rate limits. */
+  RateBudget.Tokens lend(int borrower, RateLoan.Request request);
 
   /**
    * Finishes, requeues or touches a message for a client that polls over HTTP.

@@ -30,7 +30,7 @@ public final class OrderingRules {
   private OrderingRules() {}
 
   /**
-   * Checks that the channels' ordering works on a topic with this many partitions.
+   * Checks that the channels' ordering and max-in-flight work on a topic with this many partitions.
    *
    * @throws BrokerException INVALID if messages with the same key could be in different partitions
    */
@@ -45,13 +45,24 @@ public final class OrderingRules {
                         + " messages with the same key could go to different partitions; with"
                         + " several partitions, publish with key= and use order-by=key")
                     .formatted(orderBy, channel, partitions));
+          } else if (partitions > 1 && limitsInFlight(values)) {
+            throw new BrokerException(
+                Reason.INVALID,
+                ("max-in-flight on channel %s needs a topic with one partition, not %d, because"
+                        + " each partition delivers independently")
+                    .formatted(channel, partitions));
           }
         });
   }
 
   /** Whether any of these channels limits its topic to one partition. */
   public static boolean needsOnePartition(Map<ChannelName, SettingValues> channels) {
-    return orders(channels).anyMatch(OrderBy::needsOnePartition);
+    return orders(channels).anyMatch(OrderBy::needsOnePartition)
+        || channels.values().stream().anyMatch(OrderingRules::limitsInFlight);
+  }
+
+  static boolean limitsInFlight(SettingValues values) {
+    return ChannelSettings.maxInFlightIn(values.byName()) > 0;
   }
 
   /** Whether partition keys determine the order of delivery, so that they must not move. */
@@ -70,11 +81,19 @@ public final class OrderingRules {
   }
 
   /**
-   * Warns the operator who has just configured a channel's ordering about its limitations.
+   * Warns the operator who has just configured a channel's ordering or limits about their scope.
    *
    * @param hasIndependentNodes whether other nodes may store their own part of the topic
    */
   public static List<String> warnings(
+      TopicSpec topic, ChannelSettings channel, boolean hasIndependentNodes) {
+    return Stream.concat(
+            orderWarnings(topic, channel, hasIndependentNodes).stream(),
+            DeliveryRules.warnings(channel, hasIndependentNodes).stream())
+        .toList();
+  }
+
+  private static List<String> orderWarnings(
       TopicSpec topic, ChannelSettings channel, boolean hasIndependentNodes) {
     if (!topic.isOrdered() && !channel.orderBy().isSet()) {
       return channel.orderOnFailure() == OnFailure.BLOCK

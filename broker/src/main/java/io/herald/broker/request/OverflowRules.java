@@ -37,6 +37,7 @@ final class OverflowRules {
       after = after.apply(event);
     }
     requireUnordered(after);
+    requireUnlimited(after);
     List<TopicEvent> all = new ArrayList<>(events);
     if (!exists) {
       all.add(TopicEvent.OverflowAdded.INSTANCE);
@@ -60,6 +61,22 @@ final class OverflowRules {
                             .formatted(channel)
                         : "a topic cannot use when-limited=overflow while its channel %s has order-by"
                             .formatted(channel));
+              }
+            });
+  }
+
+  private static void requireUnlimited(TopicState topic) {
+    topic
+        .config()
+        .channels()
+        .forEach(
+            (channel, values) -> {
+              if (OrderingRules.limitsInFlight(values)) {
+                throw new BrokerException(
+                    Reason.INVALID,
+                    ("max-in-flight on channel %s needs a topic that has never used"
+                            + " when-limited=overflow, because the overflow is a second partition")
+                        .formatted(channel));
               }
             });
   }

@@ -18,6 +18,7 @@ import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -78,6 +79,7 @@ public interface Reconfiguration extends Change, Retryable {
         throw BrokerException.noChannel();
       }
       OrderingRules.requireOnePartition(Map.of(name, given), topic.partitions());
+      DeliveryRules.check(name, ChannelSettings.of(topic.config().of(name).with(values).byName()));
       return OverflowRules.completed(topic, List.of(new TopicEvent.ChannelConfigured(name, given)));
     }
   }
@@ -129,6 +131,7 @@ public interface Reconfiguration extends Change, Retryable {
               events.add(TopicEvent.ChannelCreated.in(topic, channel, List.of()));
             }
             if (!config.of(channel).with(values.byName()).equals(config.of(channel))) {
+              DeliveryRules.check(channel, ChannelSettings.of(resulting.get(channel).byName()));
               events.add(new TopicEvent.ChannelConfigured(channel, values));
             }
           });
@@ -215,7 +218,7 @@ public interface Reconfiguration extends Change, Retryable {
           .forEach(channel -> events.add(TopicEvent.ChannelCreated.in(topic, channel, List.of())));
       TopicState state = after(topic, events);
       Set<String> seen = discovered(topic);
-      for (Value value : values) {
+      for (Value value : capsFirst()) {
         if (value.channel().map(channels::contains).orElse(true) && seen.add(value.key())) {
           List<TopicEvent> more = adopt(state, value);
           events.addAll(more);
@@ -229,6 +232,13 @@ public interface Reconfiguration extends Change, Retryable {
     @Override
     public boolean isConditional() {
       return false;
+    }
+
+    /** A retry-delay above the default cap is valid only after its max-retry-delay. */
+    private List<Value> capsFirst() {
+      return values.stream()
+          .sorted(Comparator.comparing(value -> !value.name().equals("max-retry-delay")))
+          .toList();
     }
 
     private List<TopicEvent> adopt(TopicState topic, Value value) {

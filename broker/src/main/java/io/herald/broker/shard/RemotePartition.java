@@ -377,7 +377,7 @@ public final class RemotePartition extends AbstractOnMessageBehavior<PartitionPr
       ActorRef<Object> self = getContext().getSelf();
       RemoteWatch.watchWith(
           getContext(), channel, Event.CHANNEL_GONE, messages, () -> self.tell(Event.UNBALANCED));
-      connection.tell(new Subscribed(index, getContext().getSelf().narrow()));
+      connection.tell(new Subscribed(index, self.narrow(), subscribed.timeoutMillis()));
       return this;
     }
   }

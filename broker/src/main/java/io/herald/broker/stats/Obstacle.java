@@ -13,6 +13,7 @@ public enum Obstacle {
   SUSPENDED,
   /** Reading the messages from the store or the archive has failed. */
   UNREADABLE,
+  /** The channel has reached a rate limit or its max-in-flight. */
   RATE_LIMIT,
   /** The node is low on memory for channels or deliveries. */
   MEMORY,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.delivery.NaiveChannel.Consumer;
 import io.herald.broker.delivery.NaiveChannel.Where;
 import io.herald.broker.delivery.ParkedMessages.Scan;
+import io.herald.common.retry.Backoff;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
@@ -14,6 +15,7 @@ import io.herald.persistence.cursor.OffsetTally;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.NavigableSet;
@@ -26,8 +28,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Checks random sequences of ledger operations against {@link NaiveChannel}: publishing, parking,
  * delivering, settling, time, consumers, flushes, crashes and power failures. Ordered channels are
- * checked by {@link KeyedChannel}. A failure prints its seed; {@code -Dseed=N} replays
- * it, {@code -Dfaults.profile=long} runs a million steps.
+ * checked by {@link KeyedChannel}. A failure prints its seed; {@code -Dseed=N} replays it, {@code
+ * -Dfaults.profile=long} runs a million steps.
  */
 class ChannelLedgerModelTest {
   private static final int STEPS = Volume.of(25_000, 100_000, 1_000_000);
@@ -105,7 +107,8 @@ class ChannelLedgerModelTest {
   }
 
   private void open() {
-    ledger = new ChannelLedger(limits, cursor.state(), random);
+    ledger = new ChannelLedger(limits, cursor.state(), random, Order.NONE, model.policy);
+    model.chosenDue = offset -> ledger.view().at(offset).untilMillis();
     finishedByConsumers.clear();
     flushing = null;
     scan = null;
@@ -472,6 +475,17 @@ class ChannelLedgerModelTest {
     model.limitAttempts(attemptsMax);
     ledger.ttl(ttl);
     model.ttl = ttl;
+    model.policy = random.nextBoolean() ? Policy.NONE : anyPolicy();
+    ledger.policy(model.policy);
+  }
+
+  private Policy anyPolicy() {
+    Duration first = Duration.ofMillis(random.nextInt(4) == 0 ? 0 : 100 + random.nextInt(3000));
+    return new Policy(
+        new Backoff(first, first.plusMillis(1 + random.nextInt(20_000))),
+        0,
+        random.nextBoolean() ? 0 : 1000 + random.nextInt(40_000),
+        random.nextInt(3) > 0 ? 0 : 1 + random.nextInt(500));
   }
 
   private void timePasses() {
@@ -500,6 +514,7 @@ class ChannelLedgerModelTest {
       assertThat(ledger.loseConsumer(consumer.id))
           .isEqualTo(model.removeConsumer(consumer.id, false));
     } else if (dice < 17) {
+      ledger.respondingAt(model.now);
       assertThat(ledger.removeConsumer(consumer.id))
           .isEqualTo(model.removeConsumer(consumer.id, true));
     } else if (dice < 80) {
@@ -717,6 +732,7 @@ class ChannelLedgerModelTest {
     begin("drain");
     model.paused = false;
     ledger.pause(false);
+    ledger.respondingAt(model.now);
     for (Consumer consumer : new ArrayList<>(model.consumers.values())) {
       assertThat(ledger.removeConsumer(consumer.id))
           .isEqualTo(model.removeConsumer(consumer.id, true));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.broker.delivery.LedgerView.KeyQueue;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
 import io.herald.broker.delivery.ParkedMessages.Scan;
+import io.herald.config.ChannelSettings;
 import io.herald.config.OrderBy;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
@@ -16,6 +17,7 @@ import io.herald.protocol.message.Origins.Origin;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -63,6 +65,7 @@ final class KeyedChannel {
   private int epoch; // ends with a change of the order or a seek
   private int attemptsMax;
   private long ttl;
+  private Policy policy = Policy.NONE;
   private long now = 1_000_000;
   private CursorAdvanced flushing;
   private long[] learning; // the round in progress; null = none
@@ -96,7 +99,7 @@ final class KeyedChannel {
   }
 
   private void open() {
-    ledger = new ChannelLedger(limits, cursor.state(), random, order);
+    ledger = new ChannelLedger(limits, cursor.state(), random, order, policy);
     ledger.order().hashes(this::key);
     ledger.limitAttempts(attemptsMax);
     ledger.ttl(ttl);
@@ -148,6 +151,7 @@ final class KeyedChannel {
     switch (random.nextInt(9)) {
       case 0 -> ledger.ready(consumer, random.nextInt(50));
       case 1 -> {
+        ledger.respondingAt(now);
         ledger.removeConsumer(consumer);
         subscribe(consumer);
       }
@@ -173,6 +177,11 @@ final class KeyedChannel {
         ttl = random.nextBoolean() ? 0 : 1000 + random.nextInt(30_000);
         ledger.limitAttempts(attemptsMax);
         ledger.ttl(ttl);
+        policy =
+            Policy.of(
+                ChannelSettings.of(
+                    Map.of("retry-delay", random.nextInt(2) + "s", "max-retry-delay", "5s")));
+        ledger.policy(policy);
       }
       case 3 -> empty();
       case 4 -> seek();

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 
 /**
@@ -155,6 +156,8 @@ final class NaiveChannel {
   Deque<Long> spent = new ArrayDeque<>();
   Remembered remembered = new Remembered();
   int attemptsMax;
+  Policy policy = Policy.NONE;
+  LongUnaryOperator chosenDue; // the ledger chooses the jitter of a retry
   long ttl;
   final Map<Where, Integer> counts = new HashMap<>();
   long read;
@@ -230,8 +233,13 @@ final class NaiveChannel {
               ? 0
               : Math.max(0, consumer.readyCount - consumer.inFlight);
     }
-    int free = spare - count(Where.FETCHING);
+    int free = Math.min(spare, room()) - count(Where.FETCHING);
     return paused ? 0 : Math.max(0, free);
+  }
+
+  private int room() {
+    int max = policy.maxInFlight();
+    return max == 0 ? Integer.MAX_VALUE : max - count(Where.IN_FLIGHT);
   }
 
   boolean everyConsumerSamples() {
@@ -318,6 +326,7 @@ final class NaiveChannel {
     if (paused || consumer.isOutputFull || consumer.inFlight >= consumer.readyCount) {
       throw new AssertionError(offset + " delivered to consumer " + consumerId + " without room");
     }
+    assertThat(room()).as("room within max-in-flight").isPositive();
     if (isTooOld(offset) || remembered.cancelled.contains(offset)) {
       throw new AssertionError(offset + " is not to be delivered any more");
     }
@@ -430,12 +439,11 @@ final class NaiveChannel {
       toSpent(message, DeadLetterReason.REQUEUED);
       return true;
     }
-    if (delay == 0 || isSpent(message)) {
-      toQueue(message, DeadLetterReason.REQUEUED);
+    if (delay == 0 || isSpent(message) || policy.delaysRetries()) {
+      retry(message, DeadLetterReason.REQUEUED, Math.min(delay, limits.maxReqTimeoutMillis()));
       return true;
     }
-    if (count(Where.DEFERRED) >= limits.maxDeferred()
-        && deferredByRequeue() >= limits.maxDeferred()) {
+    if (isFullOfDeferred()) {
       message.failures--;
       message.strikes = strikes;
       return false;
@@ -445,15 +453,38 @@ final class NaiveChannel {
     return true;
   }
 
+  private boolean isFullOfDeferred() {
+    return count(Where.DEFERRED) >= limits.maxDeferred()
+        && deferredByRequeue() >= limits.maxDeferred();
+  }
+
+  private void retry(Message message, DeadLetterReason reason, long requested) {
+    if (!policy.delaysRetries() || isSpent(message) || isFullOfDeferred()) {
+      toQueue(message, reason);
+      return;
+    }
+    long max = policy.retries().max().toMillis();
+    double exact =
+        Math.min(
+            (double) max, policy.retries().min().toMillis() * Math.pow(2, message.failures - 1));
+    message.due = chosenDue.applyAsLong(message.offset);
+    assertThat(message.due - now)
+        .as("the wait of %d after %d failures", message.offset, message.failures)
+        .isBetween(
+            Math.min(max, Math.max(requested, Math.round(0.8 * exact))),
+            Math.min(max, Math.max(requested, Math.round(1.2 * exact))));
+    move(message, Where.DEFERRED);
+  }
+
   boolean touch(long consumer, long offset) {
     if (!isInFlight(consumer, offset)) {
       return false;
     }
     Message message = unfinished.get(offset);
-    message.deadline =
-        Math.min(
-            now + consumers.get(consumer).msgTimeout,
-            message.deliveredAt + limits.maxMsgTimeoutMillis());
+    long cap = policy.maxMsgTimeoutMillis();
+    long last = message.deliveredAt + (cap > 0 ? cap : limits.maxMsgTimeoutMillis());
+    long wanted = now + consumers.get(consumer).msgTimeout;
+    message.deadline = Math.max(message.deadline, Math.min(wanted, last));
     return true;
   }
 
@@ -462,7 +493,7 @@ final class NaiveChannel {
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.deadline <= now) {
         strike(message, false);
-        toQueue(message, DeadLetterReason.TIMED_OUT);
+        retry(message, DeadLetterReason.TIMED_OUT, 0);
         timeouts++;
         freed++;
       }
@@ -639,8 +670,10 @@ final class NaiveChannel {
       if (message.where == Where.IN_FLIGHT && message.consumer == consumer) {
         if (hasLeft) {
           strike(message, true);
+          retry(message, DeadLetterReason.LEFT, 0);
+        } else {
+          toQueue(message, DeadLetterReason.NOT_FINISHED);
         }
-        toQueue(message, hasLeft ? DeadLetterReason.LEFT : DeadLetterReason.NOT_FINISHED);
       }
     }
     consumers.remove(consumer);
@@ -752,7 +785,8 @@ final class NaiveChannel {
     for (Message flushed : durable.unfinished.values()) {
       Message message = flushed.copy();
       message.where = null;
-      message.strikes = message.failures > 0 && message.due == 0 ? 1 : 0;
+      message.strikes =
+          message.failures > 0 && (message.due == 0 || policy.delaysRetries()) ? 1 : 0;
       if (flushed.where == Where.PARKED) {
         move(message, Where.PARKED);
       } else if (message.due > 0) {

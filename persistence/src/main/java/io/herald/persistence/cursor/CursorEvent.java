@@ -204,15 +204,22 @@ public sealed interface CursorEvent {
    * @param timedOut the number of timeouts
    * @param longestDelayMillis the longest delay of any deferred publish or REQ. It tells a long
    *     delay from a wrong clock, whatever today's limits are
+   * @param pacedMillis when a rate limit below one message per second last let a message through;
+   *     otherwise 0. Needs data format 8
    */
-  record Counters(long requeued, long timedOut, long longestDelayMillis) {
+  record Counters(long requeued, long timedOut, long longestDelayMillis, long pacedMillis) {
     public static final Counters ZERO = new Counters(0, 0, 0);
+
+    public Counters(long requeued, long timedOut, long longestDelayMillis) {
+      this(requeued, timedOut, longestDelayMillis, 0);
+    }
 
     Counters max(Counters other) {
       return new Counters(
           Math.max(requeued, other.requeued),
           Math.max(timedOut, other.timedOut),
-          Math.max(longestDelayMillis, other.longestDelayMillis));
+          Math.max(longestDelayMillis, other.longestDelayMillis),
+          Math.max(pacedMillis, other.pacedMillis));
     }
   }
 }

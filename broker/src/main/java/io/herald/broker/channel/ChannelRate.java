@@ -1,0 +1,120 @@
+package io.herald.broker.channel;
+
+import akka.actor.typed.javadsl.AskPattern;
+import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.delivery.Allowance;
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.RateBudget;
+import io.herald.broker.delivery.RateBudget.Tokens;
+import io.herald.broker.delivery.RateLoan;
+import io.herald.broker.request.BorrowRate;
+import io.herald.broker.request.PartitionResults;
+import io.herald.cluster.node.FormatInUse;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.format.DataFormat;
+import io.herald.config.ChannelSettings;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Applies a channel's rate limits in one partition. A topic's only partition uses its own {@link
+ * RateBudget}, and several partitions borrow from that of partition 0. Runs in its {@link Channel}.
+ */
+final class ChannelRate {
+  private final ChannelContext context;
+  private final ChannelLedger ledger;
+  private final FormatInUse format;
+  private final RateBudget budget = new RateBudget();
+  private RateLoan loan; // null unless partitions share a limit
+  private double messagesPerSecond;
+  private long bytesPerSecond;
+  private int partitions;
+
+  ChannelRate(ChannelContext context, ChannelLedger ledger) {
+    this.context = context;
+    this.ledger = ledger;
+    this.format = FormatInUse.of(context.actor().getSystem());
+    budget.emptyAt(ledger.counters().pacedMillis());
+  }
+
+  void configure(ChannelSettings settings, int partitionCount) {
+    if (messagesPerSecond == settings.messagesPerSecond()
+        && bytesPerSecond == settings.rateLimitBytes()
+        && partitions == partitionCount) {
+      return;
+    }
+    messagesPerSecond = settings.messagesPerSecond();
+    bytesPerSecond = settings.rateLimitBytes();
+    partitions = partitionCount;
+    budget.set(messagesPerSecond, (double) bytesPerSecond);
+    boolean isShared = partitions > 1 && (messagesPerSecond > 0 || bytesPerSecond > 0);
+    loan = isShared ? new RateLoan(messagesPerSecond, (double) bytesPerSecond, partitions) : null;
+  }
+
+  /** Before data format 8, a node may be unable to lend, so each partition has the whole limit. */
+  boolean isBorrowing() {
+    return loan != null && format.get().isAtLeast(DataFormat.V8);
+  }
+
+  Allowance allowance() {
+    return isBorrowing() ? loan : budget;
+  }
+
+  void used(long messageCount, long byteCount) {
+    allowance().used(messageCount, byteCount);
+    notePaced();
+  }
+
+  /** A restart takes longer than a faster limit needs to refill, so only slow ones are stored. */
+  private void notePaced() {
+    if (messagesPerSecond > 0 && messagesPerSecond < 1) {
+      ledger.notePaced(NodeClock.millis());
+    }
+  }
+
+  /** When the limits may allow a waiting message; Long.MAX_VALUE if they do not delay one. */
+  long nextRefillMillis() {
+    return isBorrowing() ? Long.MAX_VALUE : budget.nextMillis();
+  }
+
+  /** When to call {@link #borrow} again, even if no message is waiting; Long.MAX_VALUE = never. */
+  long nextLoanMillis() {
+    return isBorrowing() ? loan.nextMillis() : Long.MAX_VALUE;
+  }
+
+  /** Borrows or returns tokens if that is due. Requires {@link #isBorrowing}. */
+  void borrow(boolean isAnyWaiting, long nowMillis) {
+    RateLoan asking = loan;
+    RateLoan.Request request = asking.request(isAnyWaiting, nowMillis);
+    if (request == null) {
+      return;
+    }
+    context.when(
+        send(request),
+        (results, failure) -> {
+          if (failure == null) {
+            asking.answered(results.as(BorrowRate.Lent.class).get(0).tokens(), NodeClock.millis());
+          } else {
+            asking.failed(NodeClock.millis());
+          }
+        });
+  }
+
+  private CompletionStage<PartitionResults> send(RateLoan.Request request) {
+    ChannelSpec spec = context.spec();
+    BorrowRate borrow = new BorrowRate(spec.name(), spec.partition().index(), request);
+    return AskPattern.<TopicsProtocol.Command, PartitionResults>askWithStatus(
+        context.shared().directory().topics(),
+        replyTo -> new TopicsProtocol.Ask(spec.partition().topic(), borrow, replyTo),
+        Timeouts.BROKER_REQUEST,
+        context.actor().getSystem().scheduler());
+  }
+
+  /** Serves a partition's request. Only partition 0 gets them, including its own. */
+  Tokens lend(int borrower, RateLoan.Request request) {
+    if (request.hasDelivered() && !context.shared().directory().freeze().isSealed()) {
+      notePaced();
+    }
+    return budget.exchange(borrower, request.returned(), request.wantsMore(), NodeClock.millis());
+  }
+}

@@ -1,0 +1,71 @@
+package io.herald.broker.delivery;
+
+import io.herald.common.retry.Backoff;
+import io.herald.config.ChannelSettings;
+import java.time.Duration;
+import java.util.random.RandomGenerator;
+
+/**
+ * A channel's settings for retries, timeouts and concurrency. Zero means that a value is not set.
+ *
+ * @param retries the first and the longest wait after a failure
+ */
+public record Policy(
+    Backoff retries, long msgTimeoutMillis, long maxMsgTimeoutMillis, int maxInFlight) {
+  public static final Policy NONE = of(ChannelSettings.DEFAULTS);
+
+  /** A wait is up to this fraction shorter or longer, so that failures do not recur together. */
+  private static final double JITTER = 0.2;
+
+  public static Policy of(ChannelSettings settings) {
+    return new Policy(
+        new Backoff(settings.retryDelay(), settings.maxRetryDelay()),
+        millis(settings.msgTimeout()),
+        millis(settings.maxMsgTimeout()),
+        settings.maxInFlight());
+  }
+
+  private static long millis(Duration duration) {
+    return duration.isZero() ? 0 : Math.max(1, duration.toMillis());
+  }
+
+  boolean delaysRetries() {
+    return !retries.min().isZero();
+  }
+
+  /**
+   * How long a message waits after a failure.
+   *
+   * @param failures its failures, including this one
+   * @param requestedMillis the delay that its consumer has asked for
+   */
+  long retryDelayMillis(int failures, long requestedMillis, RandomGenerator random) {
+    if (!delaysRetries()) {
+      return requestedMillis;
+    }
+    long exact = retries.exactDelay(failures - 1L).toMillis();
+    long varied = Math.round(exact * random.nextDouble(1 - JITTER, 1 + JITTER));
+    return Math.min(Math.max(varied, requestedMillis), retries.max().toMillis());
+  }
+
+  /**
+   * The timeout of a consumer's messages.
+   *
+   * @param givenMillis the consumer's own timeout if {@code isOwn}, and otherwise its node's
+   */
+  public long timeoutMillis(long givenMillis, boolean isOwn, Limits node) {
+    if (isOwn) {
+      return Math.min(givenMillis, timeoutMillisMax(node));
+    } else if (msgTimeoutMillis > 0) {
+      return msgTimeoutMillis;
+    }
+    return maxMsgTimeoutMillis > 0 ? Math.min(givenMillis, maxMsgTimeoutMillis) : givenMillis;
+  }
+
+  /** The longest time that touches can keep a message in flight. */
+  long timeoutMillisMax(Limits node) {
+    return maxMsgTimeoutMillis > 0
+        ? maxMsgTimeoutMillis
+        : Math.max(node.maxMsgTimeoutMillis(), msgTimeoutMillis);
+  }
+}
