@@ -25,7 +25,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Base64;
 import java.util.HashSet;
 import java.util.List;
@@ -234,7 +233,7 @@ public final class ElasticsearchOutput implements Output {
   private byte[] document(Item item) {
     byte[] body = item.body();
     if (!isObject(body)) {
-      return wrap && isUtf8(item) ? JsonBody.bytes(wrapped(item)) : null;
+      return wrap && JsonBody.isUtf8(item) ? JsonBody.bytes(wrapped(item)) : null;
     }
     byte[] line = body;
     for (int i = 0; i < body.length; i++) {
@@ -244,11 +243,6 @@ public final class ElasticsearchOutput implements Output {
       }
     }
     return line;
-  }
-
-  /** Decoding would replace other bytes, and the document would differ from the message. */
-  private static boolean isUtf8(Item item) {
-    return Arrays.equals(item.text().getBytes(UTF_8), item.body());
   }
 
   private static Map<String, String> wrapped(Item item) {

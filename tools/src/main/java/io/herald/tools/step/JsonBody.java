@@ -136,7 +136,8 @@ public final class JsonBody {
     }
   }
 
-  static boolean isUtf8(Item item) {
+  /** Whether decoding the body replaces none of its bytes. */
+  public static boolean isUtf8(Item item) {
     String text = item.text();
     return text.indexOf('\uFFFD') < 0 || Arrays.equals(text.getBytes(UTF_8), item.body());
   }
