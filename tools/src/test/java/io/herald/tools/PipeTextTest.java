@@ -48,6 +48,14 @@ class PipeTextTest {
         .hasMessage("elasticsearch: unknown option --ulr=http://search:9200");
     assertThatThrownBy(() -> parse("from stdin then limit 1 from stdin to stdout"))
         .hasMessageContaining("but found: from");
+    for (String output :
+        List.of(
+            "kafka --bootstrap-server=a:1 --key=a,b",
+            "metrics --count=n --label=a=/x,b=/y",
+            "metrics --count=a,b")) { // a reload must notice these before it stops the old pipe
+      assertThatThrownBy(() -> parse("from stdin to " + output).check())
+          .hasMessageContaining(" one ");
+    }
     assertThatThrownBy(parse("from topic --topic-pattern=a,b to null")::check)
         .hasMessageContaining("separate alternatives with |");
     assertThatCode(parse("from topic --topic-pattern='a{1,2}' to null")::check)

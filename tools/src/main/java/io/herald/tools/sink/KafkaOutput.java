@@ -86,7 +86,7 @@ public final class KafkaOutput implements Output {
         "JSON field to use as the record key, such as user.id (default: the message's partition key).",
         "Messages with the same key go to the same partition. Without a key, Kafka chooses the partition."
       })
-  private String key;
+  private JsonPath keyPath;
 
   @Option(
       names = "--keep-timestamps",
@@ -104,7 +104,6 @@ public final class KafkaOutput implements Output {
   private final Map<String, String> settings = new LinkedHashMap<>();
 
   private final Map<String, Secret> values = new HashMap<>();
-  private JsonPath keyPath;
   private final ExecutorService threads =
       Executors.newCachedThreadPool(
           task -> {
@@ -142,7 +141,6 @@ public final class KafkaOutput implements Output {
   @Override
   public void open() {
     check();
-    keyPath = key == null ? null : JsonPath.parse(key);
     settings.forEach((name, value) -> values.put(name, Secret.parse(value)));
     producer();
   }

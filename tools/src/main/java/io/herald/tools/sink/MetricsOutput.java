@@ -58,13 +58,13 @@ public final class MetricsOutput implements Output {
       names = "--sum",
       paramLabel = "NAME=FIELD",
       description = "Counter that increases by the field's value.")
-  private final Map<String, String> sums = new LinkedHashMap<>();
+  private final Map<String, JsonPath> sums = new LinkedHashMap<>();
 
   @Option(
       names = "--histogram",
       paramLabel = "NAME=FIELD",
       description = "Histogram of the field's values.")
-  private final Map<String, String> histograms = new LinkedHashMap<>();
+  private final Map<String, JsonPath> histograms = new LinkedHashMap<>();
 
   @Option(
       names = "--buckets",
@@ -77,7 +77,7 @@ public final class MetricsOutput implements Output {
       names = "--label",
       paramLabel = "NAME=FIELD",
       description = "Label for all metrics, with the field's value.")
-  private final Map<String, String> labels = new LinkedHashMap<>();
+  private final Map<String, JsonPath> labels = new LinkedHashMap<>();
 
   @Option(
       names = "--max-series",
@@ -123,15 +123,18 @@ public final class MetricsOutput implements Output {
     require(
         !counts.isEmpty() || !sums.isEmpty() || !histograms.isEmpty(),
         "--count, --sum or --histogram required");
+    require(
+        counts.stream().noneMatch(name -> name.contains(",")),
+        "--count takes one name; repeat it for more");
   }
 
   @Override
   public void open() throws IOException {
     check();
-    labelPaths = labels.values().stream().map(JsonPath::parse).toList();
+    labelPaths = List.copyOf(labels.values());
     counts.forEach(name -> addCounter(name, null, "Messages."));
-    sums.forEach((name, field) -> addCounter(name, JsonPath.parse(field), "Sum of " + field + "."));
-    histograms.forEach((name, field) -> addHistogram(name, JsonPath.parse(field)));
+    sums.forEach((name, field) -> addCounter(name, field, "Sum of " + field + "."));
+    histograms.forEach(this::addHistogram);
     sender = statsd == null ? null : new StatsdSender(statsd, List.copyOf(labels.keySet()));
   }
 
