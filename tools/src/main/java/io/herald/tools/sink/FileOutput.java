@@ -16,7 +16,6 @@ import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
-import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
@@ -224,6 +223,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
     private FileChannel channel;
     private Optional<Object> identity = Optional.empty();
     private LockedFile lock; // null unless this is the first pipe that appends to the file
+    private UndoableAppends appends;
     private OutputStream out;
     private GZIPOutputStream member; // a gzip file may have several members
     private Path path;
@@ -314,6 +314,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       }
       out.flush();
       FileSupport.sync(channel, path);
+      appends.keep();
       safeBytes = channel.size();
     }
 
@@ -325,7 +326,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       }
       try {
         try {
-          channel.truncate(safeBytes);
+          appends.undo();
         } finally {
           release();
         }
@@ -387,7 +388,6 @@ public final class FileOutput extends BlockingOutput implements Reopening {
         return false;
       }
       boolean isNew = gzip || !rotateInterval.isZero();
-      safeBytes = Long.MAX_VALUE; // if this fails, the file is not truncated
       try {
         channel =
             PrivateFiles.open(
@@ -398,6 +398,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
       } catch (FileAlreadyExistsException e) {
         return false;
       }
+      appends = new UndoableAppends(channel);
       identity = FileStatus.identity(path);
       if (identity.isEmpty()) {
         throw new IOException(path + " was deleted while it was being opened");
@@ -412,7 +413,7 @@ public final class FileOutput extends BlockingOutput implements Reopening {
         release();
         return false;
       }
-      out = new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES);
+      out = new BufferedOutputStream(appends, BUFFER_BYTES);
       isBlank = gzip;
       FileSupport.syncDirectory(path.toAbsolutePath().getParent());
       return true;
