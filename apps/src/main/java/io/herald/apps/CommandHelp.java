@@ -22,7 +22,7 @@ final class CommandHelp {
   private static final List<String> SECTIONS =
       List.of(
           "Run: start status cluster config",
-          "Messages: publish tail search trace dead-letters redrive message",
+          "Messages: publish tail search trace dead-letters redrive replay message",
           "Topics and channels: topic channel stat connection",
           "Data: pipe pubsub backup restore import verify");
 

@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import io.herald.apps.admin.ReplayCommand;
 import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
 import io.herald.apps.admin.ClusterRecoverCommand;
@@ -349,6 +350,7 @@ public final class HeraldCommand implements Runnable {
         "dead-letters", DeadLettersCommand.class, () -> remoteCommand(new DeadLettersCommand(out)));
     commands.add("trace", TraceCommand.class, () -> remoteCommand(new TraceCommand(out)));
     commands.add("redrive", RedriveCommand.class, () -> remoteCommand(new RedriveCommand(out)));
+    commands.add("replay", ReplayCommand.class, () -> remoteCommand(new ReplayCommand(out, err)));
     commands.add("search", SearchCommand.class, () -> remoteCommand(new SearchCommand(out)));
   }
 

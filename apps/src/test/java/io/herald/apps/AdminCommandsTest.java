@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.herald.tools.pipe.PartOptions;
+import io.herald.apps.admin.PublishCommand;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
@@ -113,6 +115,19 @@ class AdminCommandsTest {
   }
 
   @Test
+  void publishedLinesLoseWindowsLineEndsUnlessADelimiterIsGiven() throws Exception {
+    String server = "--server=" + node.http();
+    for (String flag : List.of("--key=text", "--delimiter=\\n")) {
+      var in = new ByteArrayInputStream("\uFEFFa\r\n\r\nb\rc\r\nd".getBytes(UTF_8));
+      CommandLine publish = new CommandLine(new PublishCommand(in, new PrintStream(out)));
+      assertThat(PartOptions.withValueTypes(publish).execute("crlf", flag, server)).isZero();
+    }
+    String found = lines("search", "crlf", "--order=oldest", "--json").get(0);
+    assertThat(new ObjectMapper().readTree(found).findValuesAsText("body"))
+        .containsExactly("a", "b\rc", "d", "\uFEFFa\r", "\r", "b\rc\r", "d");
+  }
+
+  @Test
   void settingsAreShownAndPersistUntilReset() throws Exception {
     expect("created topic set", "topic", "create", "set", "--partitions=2");
     expect("created channel c of topic set", "channel", "create", "set", "c");
@@ -170,6 +185,9 @@ class AdminCommandsTest {
         .anySatisfy(line -> assertThat(line).matches("max-attempts +3 .*"));
 
     Files.writeString(file, "declared.events: {partitions: 3, channels: {c: {}, a: {skip: true}}}");
+    assertThat(lines("topic", "apply", apply, "--dry-run"))
+        .containsExactly(
+            "dry run: topic declared.events: channel a: skip=true, channel c created, partitions=3");
     assertThat(lines("topic", "apply", apply))
         .containsExactly(
             "topic declared.events: channel a: skip=true, channel c created, partitions=3");

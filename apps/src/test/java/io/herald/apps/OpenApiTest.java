@@ -267,6 +267,7 @@ class OpenApiTest {
     for (String request :
         List.of(
             "POST /channel/redrive" + CHANNEL,
+            "POST /channel/replay" + CHANNEL + "&from=beginning&limit=1",
             "POST /channel/seek" + CHANNEL + "&to=beginning",
             "POST /channel/config" + CHANNEL + "&rate-limit=5",
             "POST /topic/skip-lost?topic=t",

@@ -5,6 +5,8 @@ import static io.herald.config.RuntimeSettings.TOPIC;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.MONITOR_TOPIC;
 
+import io.herald.common.text.JsonPath;
+import io.herald.config.OrderBy;
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.PreviewSettings;
 import io.herald.broker.redrive.DeadLetterPath;
@@ -52,6 +54,7 @@ import java.util.stream.Stream;
  */
 record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasIndependentNodes) {
   private static final String DEAD_LETTER_TOPIC = "dead-letter-topic";
+  private static final String RESTORED = "Herald-Restored";
 
   static void addTo(
       RouteTable routes,
@@ -117,6 +120,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     if (change.values().isEmpty()) {
       throw HttpError.invalid("no setting given; add NAME=VALUE");
     }
+    rejectMistakes(exchange, change.values(), "");
     DiscardPolicy policy = exchange.query().discardPolicy();
     Map<ChannelName, Map<String, String>> ofChannel =
         channel.map(name -> Map.of(name, change.values())).orElse(Map.of());
@@ -169,13 +173,46 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     DiscardPolicy policy = exchange.query().discardPolicy();
     return exchange
         .withMemory(
-            DeclarationBody.heapBytes(body), () -> apply(topic, DeclarationBody.read(body), policy))
+            DeclarationBody.heapBytes(body), () -> apply(topic, read(exchange, body), policy))
         .thenApply(
             declared -> {
               exchange.remark(
                   String.join(",", declared.changes())); // the changes are not in the query string
               return declared;
             });
+  }
+
+  private static DeclarationBody read(Exchange exchange, byte[] body) {
+    DeclarationBody wanted = DeclarationBody.read(body);
+    wanted
+        .channels()
+        .forEach((name, values) -> rejectMistakes(exchange, values, "channels." + name + ": "));
+    return wanted;
+  }
+
+  /**
+   * Rejects channel settings that are valid, but do not mean what their author expects. A backup
+   * may have them, and must be restored as it is.
+   */
+  private static void rejectMistakes(Exchange exchange, Map<String, String> values, String where) {
+    if (exchange.request().getHeader(RESTORED).isPresent()) {
+      return;
+    }
+    if ("-".equals(values.get(DEAD_LETTER_TOPIC))) { // tables show an unset value like this
+      throw HttpError.invalid(
+          where + "dead-letter-topic: - is not allowed; to unset a setting, give an empty value");
+    }
+    OrderBy order = OrderBy.parse(values.getOrDefault("order-by", ""));
+    try {
+      if (order.kind() == OrderBy.Kind.JSON) {
+        var unused = JsonPath.parse(order.name());
+      }
+    } catch (IllegalArgumentException ambiguous) {
+      throw HttpError.invalid(where + "order-by: " + ambiguous.getMessage());
+    }
+    if (order.kind() == OrderBy.Kind.HEADER && order.name().contains(",")) {
+      throw HttpError.invalid(where + "order-by: must name one header, not a list");
+    }
   }
 
   private CompletionStage<Declared> apply(

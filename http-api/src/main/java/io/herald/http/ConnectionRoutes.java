@@ -69,13 +69,13 @@ record ConnectionRoutes(BrokerStats stats) {
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     long limit = exchange.query().number("limit", 1, LIMIT_MAX, ConnectionList.LIMIT_DEFAULT);
     Optional<TopicName> topic = exchange.query().find("topic").map(any -> exchange.topic());
-    String text = exchange.query().find("contains").orElse("").toLowerCase(Locale.ROOT);
+    String text = exchange.query().find("contains").orElse("").strip().toLowerCase(Locale.ROOT);
     Instant now = NodeClock.instant();
     List<Measured> found =
         stats.clientConnections().values().stream()
             .filter(each -> isVisible(each.stats(), caller))
             .filter(each -> topic.isEmpty() || topics(each.stats()).anyMatch(topic.get()::equals))
-            .filter(each -> text.isEmpty() || contains(each.stats(), text))
+            .filter(each -> text.isEmpty() || contains(each.stats(), text, caller))
             .map(each -> Measured.of(each, caller, now))
             .sorted(
                 Comparator.comparingDouble(Measured::rate)
@@ -124,14 +124,23 @@ record ConnectionRoutes(BrokerStats stats) {
         || (!client.hasForgottenTopics() && topics(client).allMatch(allowed(caller, role)));
   }
 
-  private static boolean contains(ClientStats client, String text) {
-    return Stream.of(
-            client.identity().clientId(),
-            client.identity().hostname(),
-            client.identity().userAgent(),
-            client.auth().identity(),
-            client.remoteAddress())
-        .map(name -> name.substring(0, Math.min(name.length(), TEXT_LENGTH_MAX)))
+  private static boolean contains(ClientStats client, String text, Caller caller) {
+    Predicate<TopicName> isAllowed = allowed(caller, Role.MONITOR);
+    Stream<String> names =
+        Stream.of(
+                client.identity().clientId(),
+                client.identity().hostname(),
+                client.identity().userAgent(),
+                client.auth().identity(),
+                client.remoteAddress())
+            .map(name -> name.substring(0, Math.min(name.length(), TEXT_LENGTH_MAX)));
+    Stream<String> published =
+        client.published().keySet().stream().filter(isAllowed).map(TopicName::value);
+    Stream<String> consumed =
+        client.consumed().stream()
+            .filter(each -> isAllowed.test(each.topic()))
+            .map(each -> each.topic() + "/" + each.channel());
+    return Stream.concat(names, Stream.concat(published, consumed))
         .anyMatch(name -> name.toLowerCase(Locale.ROOT).contains(text));
   }
 

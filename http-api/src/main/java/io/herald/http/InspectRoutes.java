@@ -538,13 +538,11 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
   }
 
   private SearchMessages search(QueryParameters query) {
+    long toNanos = SeekParameter.rangeEndNanos(query);
     return new SearchMessages(
         (int) query.number("partition", 0, PARTITION_MAX, PartitionRequest.ALL),
-        from(query),
-        query
-            .find("to")
-            .map(text -> SeekParameter.moment("to", text).nanos())
-            .orElse(Long.MAX_VALUE),
+        from(query).notAfter(toNanos),
+        toNanos,
         filter(query),
         (int) query.number("limit", 1, SearchMessages.LIMIT_MAX, SEARCH_LIMIT_DEFAULT),
         query.number("scan", 1, SCAN_BYTES_MAX, SCAN_BYTES_MAX),

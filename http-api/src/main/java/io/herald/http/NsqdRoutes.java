@@ -158,6 +158,7 @@ public final class NsqdRoutes implements HttpSite {
     Function<Exchange, Broker> brokers = CallerBroker.of(broker);
     ChannelRoutes.addTo(routes, brokers);
     DeadLetterRoutes.addTo(routes, brokers);
+    ReplayRoute.addTo(routes, brokers);
     long maxMsgSize = this.settings.maxMsgSize();
     new ImportRoutes(
             runtime,

@@ -1,5 +1,6 @@
 package io.herald.http;
 
+import java.time.Instant;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.text.TimeText;
@@ -74,6 +75,15 @@ final class SeekParameter {
       }
     }
     throw HttpError.invalid(name + ": must be 0 to " + max);
+  }
+
+  /** The last time of a range, in epoch nanoseconds, from the optional parameter {@code to}. */
+  static long rangeEndNanos(QueryParameters query) {
+    return query
+        .find("to")
+        .map(text -> SeekTarget.rangeEnd(Instant.ofEpochSecond(0, moment("to", text).nanos()), text))
+        .map(end -> SeekTarget.time(end).nanos())
+        .orElse(Long.MAX_VALUE);
   }
 
   /** Parses a message timestamp. */

@@ -245,6 +245,7 @@ record StatsView(
     private void writeConnections(ConnectionCounters counters) throws IOException {
       json.writeObjectFieldStart("connections");
       json.writeNumberField("open", counters.open());
+      json.writeNumberField("clients", view.stats().clientConnections().size());
       json.writeNumberField("rejected_total", counters.rejections().total(Reason.CONNECTION_LIMIT));
       json.writeNumberField(
           "rejected_per_address", counters.rejections().total(Reason.ADDRESS_LIMIT));

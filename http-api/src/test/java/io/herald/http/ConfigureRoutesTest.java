@@ -26,6 +26,9 @@ class ConfigureRoutesTest {
         "/channel/config?topic=t&channel=c&max-attempts=65536 | max-attempts: must be a whole"
             + " number from 0 to 65535",
         "/channel/config?topic=t&channel=c&dead_letter_topic=a%20b | dead-letter-topic: must be a",
+        "/channel/config?topic=t&channel=c&dead_letter_topic=- | dead-letter-topic: - is not allowed",
+        "/channel/config?topic=t&channel=c&order-by=json:a,b | order-by: 'a,b' must name one field",
+        "/channel/config?topic=t&channel=c&order-by=header:a,b | order-by: must name one header",
         "/channel/config?topic=t&channel=c&dead-letter-topic=t | dead-letter-topic: dead letters would loop: t/c to t",
       })
   void errorsNameTheBadParameter(String target, String message) {
@@ -53,6 +56,8 @@ class ConfigureRoutesTest {
         "{\"channels\":[7,\"!\"]} | channels: ! is not a valid channel name",
         "{\"ttl\":{\"1h\":null}} | ttl: must be a single value",
         "{\"ttl\":[\"1h\"]} | ttl: must be a single value",
+        "{\"channels\":{\"c\":{\"order-by\":\"json:a,b\"}}} | channels.c: order-by: 'a,b' must",
+        "{\"channels\":{\"c\":{\"dead-letter-topic\":\"-\"}}} | channels.c: dead-letter-topic: - is",
         "{\"channels\":{\"c\":3}} | channels.c: must be an object of settings",
         "{\"channels\":{\"c#ephemeral\":{\"skip\":true}}} | channels.c#ephemeral: ephemeral"
             + " channels",

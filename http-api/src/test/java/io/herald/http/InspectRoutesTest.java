@@ -45,6 +45,7 @@ class InspectRoutesTest {
         "/message/search?topic=t&from=2026-13-01|INVALID_ARG|from: must be beginning, end,"
             + " offset:N",
         "/message/search?topic=t&to=end|INVALID_ARG|to: must be a time from 1970 to 2261",
+        "/message/search?topic=t&from=1h&to=2h|INVALID_ARG|from: 2",
         "/message/search?topic=t&field=a..b&value=1|INVALID_ARG|field: 'a..b' is not a JSON path",
         "/message/search?topic=t&field=a.b|INVALID_ARG|field, value: must be given together",
         "/message/search?topic=t&value=1|INVALID_ARG|field, value: must be given together",

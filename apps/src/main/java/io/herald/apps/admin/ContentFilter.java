@@ -4,7 +4,7 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.common.text.FieldCondition;
 import picocli.CommandLine.Option;
 
-/** The options that select messages by their content, in a search, peek or redrive. */
+/** The options that select messages by their content, in a search, peek, replay or redrive. */
 class ContentFilter {
   static final String HEADING = "%nFilters:%n";
 

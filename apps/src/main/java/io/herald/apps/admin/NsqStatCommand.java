@@ -221,10 +221,10 @@ public final class NsqStatCommand extends Tool {
   private static String line(ChannelSum sum) {
     Counts counts = sum.counts();
     long onDisk = counts.value(Count.BACKEND_DEPTH);
-    return "%7d %7d | %7d %7d %7d %5d %5d | %7d %7d %12d %7d"
+    return "%7s %7s | %7d %7d %7d %5d %5d | %7d %7d %12d %7d"
         .formatted(
-            (long) Math.max(0, sum.receivedPerSecond()),
-            (long) Math.max(0, sum.finishedPerSecond()),
+            rate(sum.receivedPerSecond()),
+            rate(sum.finishedPerSecond()),
             sum.waiting(),
             sum.waiting() - onDisk,
             onDisk,
@@ -234,6 +234,11 @@ public final class NsqStatCommand extends Tool {
             counts.value(Count.TIMED_OUT),
             counts.value(Count.MESSAGES),
             sum.consumers());
+  }
+
+  /** A negative rate is unknown. */
+  private static String rate(double perSecond) {
+    return perSecond < 0 ? "-" : Long.toString((long) perSecond);
   }
 
   private Optional<ChannelSum> channel(StatsReading now, StatsReading before) {

@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.Arrays;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.apps.api.HttpOptions;
 import io.herald.apps.api.NodeClient;
@@ -100,8 +101,10 @@ public final class PublishCommand implements Callable<Integer> {
       names = "--delimiter",
       paramLabel = "BYTE",
       converter = PartOptions.Delimiter.class,
-      description = "The byte that ends a line, such as \\t or \\0. [line feed]")
-  private byte delimiter = '\n';
+      description =
+          "The byte that ends a message, such as \\0 or \\n; all other bytes are kept. [text whose"
+              + " lines end with LF or CRLF]")
+  private Byte delimiter;
 
   @Option(
       names = {"-q", "--quiet"},
@@ -116,6 +119,7 @@ public final class PublishCommand implements Callable<Integer> {
   private final List<byte[]> lines = new ArrayList<>();
   private int linesBytes; // the total size of "lines", including their length prefixes
   private long published;
+  private boolean isAtStart = true;
 
   public PublishCommand(InputStream in, PrintStream out) {
     this.in = in;
@@ -162,10 +166,11 @@ public final class PublishCommand implements Callable<Integer> {
   private void publishLines(RequestTarget target) throws IOException, NodeException {
     ByteArrayOutputStream line = new ByteArrayOutputStream();
     byte[] buffer = new byte[READ_BYTES];
+    byte end = delimiter == null ? (byte) '\n' : delimiter;
     for (int length = in.read(buffer); length >= 0; length = in.read(buffer)) {
       int start = 0;
       for (int i = 0; i < length; i++) {
-        if (buffer[i] == delimiter) {
+        if (buffer[i] == end) {
           line.write(buffer, start, i - start);
           start = i + 1;
           add(line);
@@ -182,21 +187,30 @@ public final class PublishCommand implements Callable<Integer> {
   }
 
   private void add(ByteArrayOutputStream line) {
-    if (line.size() > 0) {
-      byte[] bytes = line.toByteArray();
-      node.require(
-          published > 0
-              || !lines.isEmpty()
-              || delimiter != '\n'
-              || TextFile.encoding(bytes).charset().equals(UTF_8),
-          "standard input is UTF-16; convert it with: herald pipe from stdin to topic");
+    byte[] bytes = delimiter == null ? text(line.toByteArray()) : line.toByteArray();
+    line.reset();
+    if (bytes.length > 0) {
       lines.add(bytes);
-      linesBytes += Integer.BYTES + line.size();
-      line.reset();
+      linesBytes += Integer.BYTES + bytes.length;
       node.require(
           message.once == null || linesBytes + Integer.BYTES <= ATOMIC_BYTES_MAX,
           "an idempotency key covers at most 5 MiB of lines; nothing was published");
     }
+  }
+
+  /** A line of text without a byte order mark and a final carriage return, as a pipe reads it. */
+  private byte[] text(byte[] line) {
+    int from = 0;
+    if (isAtStart) {
+      isAtStart = false;
+      TextFile.Encoding encoding = TextFile.encoding(line);
+      node.require(
+          encoding.charset().equals(UTF_8),
+          "standard input is UTF-16; convert it with: herald pipe from stdin to topic");
+      from = encoding.markBytes();
+    }
+    int to = line.length > from && line[line.length - 1] == '\r' ? line.length - 1 : line.length;
+    return Arrays.copyOfRange(line, from, to);
   }
 
   private void send(RequestTarget target) throws NodeException {

@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import io.herald.broker.seek.SeekTarget;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
@@ -93,7 +94,7 @@ public final class SearchCommand implements Callable<Integer> {
   private RequestTarget target() {
     return only.addTo(Subject.topic(spec, topic).at("/message/search"))
         .with("from", node.position("--from", only.from))
-        .with("to", only.to == null ? null : node.time("--to", only.to))
+        .with("to", node.rangeEnd("--to", only.to))
         .with("contains", text)
         .with("order", order)
         .with("partition", partition)
@@ -126,7 +127,7 @@ public final class SearchCommand implements Callable<Integer> {
                 "COMPLETE")
             .lines());
     if (found.nextTo().isPresent()) {
-      lines.add("continue with --to=" + found.nextTo().get());
+      lines.add("continue with --to=" + SeekTarget.exactly(found.nextTo().get()));
       return lines;
     }
     boolean areSeveral = found.lookedAt().stream().map(Row::node).distinct().count() > 1;

@@ -152,6 +152,8 @@ public final class TopicCommand extends CommandGroup {
       @Mixin NodeOptions node,
       @Parameters(paramLabel = "FILE", description = "YAML or JSON; - is standard input.")
           String file,
+      @Option(names = "--dry-run", description = "Show the changes without making them.")
+          boolean dryRun,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
     Map<Subject, JsonNode> topics = new LinkedHashMap<>();
@@ -162,8 +164,7 @@ public final class TopicCommand extends CommandGroup {
     List<NodeException> failures = new ArrayList<>();
     for (Map.Entry<Subject, JsonNode> wanted : topics.entrySet()) {
       try {
-        byte[] body = wanted.getValue().toString().getBytes(StandardCharsets.UTF_8);
-        apply(node, wanted.getKey(), body, consent);
+        apply(node, wanted.getKey(), wanted.getValue(), dryRun, consent);
       } catch (NodeException failure) { // one failure does not affect other topics
         failures.add(failure);
       }
@@ -173,8 +174,15 @@ public final class TopicCommand extends CommandGroup {
     }
   }
 
-  private void apply(NodeOptions node, Subject subject, byte[] body, Confirmation.Consent consent)
+  private void apply(
+      NodeOptions node,
+      Subject subject,
+      JsonNode wanted,
+      boolean dryRun,
+      Confirmation.Consent consent)
       throws NodeException {
+    byte[] body = wanted.toString().getBytes(StandardCharsets.UTF_8);
+    RequestTarget request = subject.to("apply").with("dry_run", dryRun ? true : null);
     NodeResponses responses;
     try {
       responses =
@@ -183,22 +191,21 @@ public final class TopicCommand extends CommandGroup {
               consent.isGiven(),
               "configure",
               subject,
-              subject.to("apply"),
+              request,
               target -> node.change(target, body));
     } catch (NodeException | ParameterException failure) {
       throw new NodeException(subject + ": " + failure.getMessage(), failure);
     }
     node.print(
-        out,
-        responses,
-        Declared.class,
-        Declared::plus,
-        done -> {
-          String changes = String.join(", ", done.changes());
-          return TextTable.withWarnings(
-              List.of(subject + ": " + (changes.isEmpty() ? "unchanged" : changes)),
-              done.warnings());
-        });
+        out, responses, Declared.class, Declared::plus, done -> lines(subject, done, dryRun));
+  }
+
+  private static List<String> lines(Subject topic, Declared done, boolean dryRun) {
+    String changes = done.changes().isEmpty() ? "unchanged" : String.join(", ", done.changes());
+    List<String> warnings = new ArrayList<>(done.warnings());
+    done.discards().ifPresent(warnings::add);
+    return TextTable.withWarnings(
+        List.of((dryRun ? "dry run: " : "") + topic + ": " + changes), warnings);
   }
 
   private JsonNode declarations(String file) {

@@ -1,5 +1,6 @@
 package io.herald.apps.api;
 
+import io.herald.broker.seek.SeekTarget;
 import io.herald.apps.text.Human;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.TlsFileException;
@@ -128,6 +129,11 @@ public class HttpOptions {
             Human.duration(age.abs()),
             age.isNegative() ? "in the future" : "ago");
     return time;
+  }
+
+  /** The last {@link #time} of a range, for the node; null if it is absent. */
+  public final String rangeEnd(String option, String text) {
+    return text == null ? null : SeekTarget.exactly(SeekTarget.rangeEnd(time(option, text), text));
   }
 
   /** A position in a topic for the node, with any {@link #time} resolved; null if it is absent. */

@@ -92,17 +92,19 @@ public record SearchMessages(
 
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
+    access.when(run(access, replyTo.cancellation()), replyTo, replyTo::answer);
+  }
+
+  /** Starts the search in the partition's actor. It completes on another thread. */
+  CompletionStage<SearchFound> run(PartitionAccess access, Cancellation cancellation) {
     long tail = access.tail();
     PartitionHistory history = access.history().withCompacted();
-    Cancellation cancellation = replyTo.cancellation();
-    CompletionStage<SearchFound> found =
-        isNewestFirst
+    return isNewestFirst
             ? start(access, history, from)
                 .thenCompose(
                     start -> new BackwardSearch(this, history, cancellation, start).run(tail))
             : scan(access, history, from, cancellation, start -> new HistorySearch(this, start))
                 .thenApply(search -> search.found(tail));
-    access.when(found, replyTo, replyTo::answer);
   }
 
   /**

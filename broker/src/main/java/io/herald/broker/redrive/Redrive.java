@@ -15,7 +15,6 @@ import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.DedupKey;
-import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -172,16 +171,7 @@ public final class Redrive implements DeadLetterScan.Visitor {
 
   /** The partition to which a dead letter with this partition key returns. */
   static int partitionOf(DeadLetter letter, String key, TopicSpec spec) {
-    int index =
-        spec.hasMovedKeys() && !key.isEmpty()
-            ? spec.partitionOf(key)
-            : MessageId.partition(letter.id());
-    if (spec.has(index)) {
-      return index;
-    }
-    // If the topic was re-created with fewer partitions, choose a substitute deterministically,
-    // so that a retry reaches the same partition and is deduplicated.
-    return key.isEmpty() ? 0 : spec.partitionOf(key);
+    return Copy.partition(letter.id(), key, spec);
   }
 
   /**
@@ -194,24 +184,17 @@ public final class Redrive implements DeadLetterScan.Visitor {
     return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation).asAutomatic();
   }
 
-  /** Publishes a batch atomically, or message by message if it contains a duplicate. */
   private CompletionStage<Void> publish(Batch batch) {
-    List<byte[]> bodies = batch.letters().stream().map(each -> each.letter().failed()).toList();
-    return broker
-        .publishTo(
-            topic, batch.partition(), bodies, batch.metadata().to(channel), Cancellation.NONE)
-        .thenCompose(
-            published -> {
-              CompletionStage<Void> sofar = CompletableFuture.completedFuture(null);
-              if (published.isDuplicate() && bodies.size() == 1) {
-                redriven--;
-              } else if (published.isDuplicate()) {
-                for (Selected each : batch.letters()) {
-                  sofar = sofar.thenCompose(done -> publish(batch.only(each)));
-                }
-              }
-              return sofar;
-            });
+    return Copy.store(
+            batch.copies(),
+            copies ->
+                broker.publishTo(
+                    topic,
+                    batch.partition(),
+                    Copy.bodies(copies),
+                    Copy.metadata(PublishMetadata.UNKNOWN, channel, copies),
+                    Cancellation.NONE))
+        .thenAccept(duplicates -> redriven -= duplicates);
   }
 
   private CompletionStage<?> finish(Batch batch, int partition) {
@@ -225,19 +208,13 @@ public final class Redrive implements DeadLetterScan.Visitor {
   /** Dead letters of one round that return to the same partition. */
   private record Batch(
       TopicName deadLetterTopic, Seeks seeks, int partition, List<Selected> letters) {
-    Batch only(Selected letter) {
-      return new Batch(deadLetterTopic, seeks, partition, List.of(letter));
+    List<Copy> copies() {
+      return letters.stream().map(this::copy).toList();
     }
 
-    PublishMetadata metadata() {
-      Headers.Builder headers = new Headers.Builder();
-      List<DedupKey> keys = new ArrayList<>();
-      for (Selected each : letters) {
-        StoredMessage message = each.message();
-        headers.add(Headers.ofFirst(message.headers()).withKey(message.key(), 1), keys.size());
-        keys.add(key(deadLetterTopic, seeks, message.id()));
-      }
-      return PublishMetadata.UNKNOWN.with(headers.build()).eachOnce(keys);
+    private Copy copy(Selected of) {
+      DedupKey once = key(deadLetterTopic, seeks, of.message().id());
+      return new Copy(of.message(), of.letter().failed(), once);
     }
   }
 }

@@ -202,6 +202,17 @@ public final class ChannelSeek {
                             new Found(SeekRule.check(dated, answers.as(Position.class)), answers)));
   }
 
+  /**
+   * Checks the start of a range that ends at {@code toNanos}, and adds the publish time if it is a
+   * message. Unlike a seek, a range may start at a time before the oldest message.
+   */
+  public CompletionStage<SeekTarget> rangeStart(
+      TopicName topic, SeekTarget from, int partition, long toNanos) {
+    CompletionStage<SeekTarget> checked =
+        from.isOffset() ? find(topic, from, partition).thenApply(found -> from) : dated(topic, from);
+    return checked.thenApply(start -> start.notAfter(toNanos));
+  }
+
   /** Looks up the publish time of a message, which is available only in its own partition. */
   private CompletionStage<SeekTarget> dated(TopicName topic, SeekTarget target) {
     if (target.kind() != SeekTarget.Kind.MESSAGE) {

@@ -1,5 +1,8 @@
 package io.herald.broker.seek;
 
+import java.util.regex.Pattern;
+import java.time.temporal.ChronoUnit;
+import io.herald.broker.request.BrokerException;
 import io.herald.common.text.TimeText;
 import io.herald.protocol.message.MessageId;
 import java.time.Instant;
@@ -37,6 +40,9 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
 
   /** The latest time that a target can have. */
   public static final Instant LAST = TimeText.LAST;
+
+  /** A fraction, or a Unix time in milliseconds or less. */
+  private static final Pattern FINER_THAN_SECONDS = Pattern.compile("\\d[.,]\\d|\\d{12}");
 
   /**
    * Reads a position in the form of Youzan's NSQ: {@code timestamp:SECONDS}, {@code msgcount:N},
@@ -91,6 +97,37 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
   /** Targets a specific message. All other partitions seek to that message's publish time. */
   public static SeekTarget message(int partition, long offset, long nanos) {
     return new SeekTarget(Kind.MESSAGE, offset, nanos, partition);
+  }
+
+  /**
+   * The last moment of a range that ends at a time, which was written as {@code text}. A time in
+   * whole seconds includes that second, because users copy it from a message that they want.
+   */
+  public static Instant rangeEnd(Instant time, String text) {
+    boolean isWholeSecond = time.getNano() == 0 && !FINER_THAN_SECONDS.matcher(text).find();
+    return isWholeSecond ? time.plusSeconds(1).minusNanos(1) : time;
+  }
+
+  /** A time in the form that {@link #rangeEnd} leaves unchanged. */
+  public static String exactly(Instant time) {
+    return time.getNano() == 0 ? time.toString().replace("Z", ".000Z") : time.toString();
+  }
+
+  /**
+   * Returns this start of a range.
+   *
+   * @throws BrokerException INVALID if it is later than the end of the range
+   */
+  public SeekTarget notAfter(long toNanos) {
+    if (nanos > toNanos) {
+      throw new BrokerException(
+          BrokerException.Reason.INVALID,
+          "from: %s is later than the end of the range, %s"
+              .formatted(
+                  Instant.ofEpochSecond(0, nanos).truncatedTo(ChronoUnit.MILLIS),
+                  Instant.ofEpochSecond(0, toNanos).truncatedTo(ChronoUnit.MILLIS)));
+    }
+    return this;
   }
 
   /** Whether the target has no meaning outside of a specific partition. */

@@ -1,5 +1,7 @@
 package io.herald.http.response;
 
+import io.herald.broker.seek.SeekTarget;
+import java.time.Instant;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
@@ -86,6 +88,15 @@ public final class HeraldJson {
       CharacterEscapes escapes = json.getCharacterEscapes();
       json.setCharacterEscapes(null).writeString(text);
       json.setCharacterEscapes(escapes);
+    }
+  }
+
+  /** Writes a time that a client sends back as the end of a range. */
+  public static final class RangeEnd extends JsonSerializer<Instant> {
+    @Override
+    public void serialize(Instant time, JsonGenerator json, SerializerProvider provider)
+        throws IOException {
+      json.writeString(SeekTarget.exactly(time));
     }
   }
 

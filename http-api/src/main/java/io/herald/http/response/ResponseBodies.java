@@ -179,7 +179,8 @@ public final class ResponseBodies {
       boolean isComplete,
       List<MessageResponse> messages,
       List<Row<SearchedRange>> lookedAt,
-      @JsonInclude(NON_ABSENT) Optional<Instant> nextTo) {
+      @JsonInclude(NON_ABSENT) @JsonSerialize(contentUsing = HeraldJson.RangeEnd.class)
+          Optional<Instant> nextTo) {
 
     /** The result of searching nothing. */
     public static Found none(TopicName topic) {

@@ -95,6 +95,8 @@ both:
       <<: &confirmed
         dry_run?: boolean=false Only report what would happen.
         confirm?: boolean=false Proceed even if this discards unfinished messages.
+    headers: &restored
+      Herald-Restored?: enum(true) Set by `herald restore`, to keep stored values that are otherwise rejected as likely mistakes, such as `dead-letter-topic=-`.
     body: {application/json: TopicDeclaration At most 64 KiB.}
     returns: AppliedTopic
     errors: {409: TOPIC_NOT_ORDERED CONFIRMATION_REQUIRED, 413: BODY_TOO_BIG}
@@ -346,7 +348,7 @@ nsqd:
     description: Covers this node's TCP connections, and its open HTTP connections that have published or consumed. A caller that is limited to some topics sees those that use any of them.
     query:
       topic?: TopicName Only connections that use this topic.
-      contains?: string Only connections with this text in their client ID, identity, hostname, address or user agent, ignoring case.
+      contains?: string Only connections with this text in their client ID, identity, hostname, address, user agent, topics or `TOPIC/CHANNEL`, ignoring case.
       limit?: 1..1000=100 The maximum number of connections.
     returns: ConnectionList
   POST /connection/close:
@@ -462,6 +464,7 @@ nsqd:
     summary: Change a channel's settings
     description: At least one setting is required. An empty value resets a setting.
     query: {<<: [*channel, *confirmed], CHANNEL_SETTINGS: string}
+    headers: *restored
     returns: Settings
     errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: CONFIRMATION_REQUIRED}
   POST /channel/pause: &onChannel
@@ -600,6 +603,24 @@ nsqd:
       dry_run?: boolean=false Only count the messages.
     returns: RedriveResult
     errors: *noChannel
+  POST /channel/replay:
+    id: replay
+    tag: Channels
+    role: admin
+    cluster: true
+    summary: Deliver some past messages again to one channel
+    description: Republishes the matching messages for this channel only, in the order of each partition. While `more` is true, repeat the request with `skip`. After 503 or 504, repeat it with the same `once`.
+    query:
+      <<: [*channel, *content]
+      from: Position The start of the range.
+      to?: &rangeEnd string The last time in the range, in one of the forms of `Position`. A time without a fraction includes its whole second.
+      partition?: 0..1024 The only partition to replay; 0 includes the overflow, which is 1024.
+      limit?: 1..10000=1000 The maximum number of messages in this page.
+      skip?: string The `next` field of the previous page, from the same node if nodes are independent.
+      once?: Key Requests with the same key replay no message twice within `--dedup-window`.
+      dry_run?: boolean=false Only count the messages.
+    returns: ReplayResult
+    errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND PARTITION_NOT_FOUND}
   GET /channel/dead/reasons:
     id: countDeadLetters
     tag: Channels
@@ -635,7 +656,7 @@ nsqd:
       <<: *topic
       partition?: 0..1024 The only partition to search; 1024 is the overflow.
       from?: Position=beginning The start of the range; also `last:N`, for the last N messages of each partition.
-      to?: string The last time in the range, in one of the forms of `Position`.
+      to?: *rangeEnd
       order?: enum(oldest,newest)=oldest Which end of the range is searched and listed first.
       limit?: 1..1000=100 The maximum number of messages from each partition, or in total with `order=newest`.
       scan?: 1..67108864=67108864 The maximum number of bytes to search in each partition.
@@ -1457,6 +1478,18 @@ schemas:
       redriven: int64
       left: int64 Dead letters that were read but not selected.
       more: boolean Whether the limit was reached.
+  ReplayResult:
+    extends: [OfChannel]
+    fields:
+      dry_run: boolean
+      replayed: int64 The copies that were stored.
+      duplicates: int64 The copies that an earlier request with the same `once` has stored.
+      unfinished: int64 Messages that were left out because the channel has not finished them yet.
+      expired: int64 Messages that were left out because they are older than the topic's `ttl`.
+      copies: int64 Messages that were left out because an earlier replay or redrive has made them.
+      more: boolean Whether more messages may follow, even if this page has none.
+      next?: string The `skip` value for the next page.
+      warnings?: string[] Why the channel may not deliver all messages, or not in order.
   DeadLetterReasons:
     extends: [OfChannel]
     fields:
@@ -1498,6 +1531,7 @@ schemas:
   ConnectionStats:
     fields:
       open: int64
+      clients: int64 The connections that `/connections` lists. Unlike `open`, it omits those of consoles, probes and other nodes.
       rejected_total: int64
       rejected_per_address: int64
       failed_handshakes: int64
