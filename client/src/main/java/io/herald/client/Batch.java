@@ -1,5 +1,6 @@
 package io.herald.client;
 
+import java.time.Instant;
 import io.herald.protocol.message.Timestamps;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -29,8 +30,9 @@ final class Batch {
   void write(CommandBuffer out, boolean takesHeaders, boolean takesTimestamps) {
     boolean isExtended = takesHeaders && hasHeaders();
     String target = (isExtended ? "_EXT " : " ") + queue.topic;
-    String rest = options + (takesTimestamps && last().hasTimestamp() ? timestamps() : "") + "\n";
-    Duration delay = messages.get(0).publication.delay();
+    String times = takesTimestamps && last().hasTimestamp() ? timestamps() : "";
+    String rest = options + times + reminderOptions(takesHeaders) + "\n";
+    Duration delay = delay(takesHeaders);
     if (!delay.isZero()) {
       out.line("DPUB" + target + " " + delay.toMillis() + rest);
     } else if (messages.size() == 1) {
@@ -47,6 +49,25 @@ final class Batch {
     for (Pending message : messages) {
       message.write(out, isExtended);
     }
+  }
+
+  private String reminderOptions(boolean isHerald) {
+    Publication only = last().publication;
+    String at = isHerald && only.dueAt().isPresent() ? " at=" + only.dueAt().get() : "";
+    if (last().isCancellation) {
+      return " cancel=true";
+    }
+    return only.replaces() ? at + " replace=true" : at;
+  }
+
+  /** nsqd would ignore a due time, so it gets the delay that remains. */
+  private Duration delay(boolean isHerald) {
+    Publication only = last().publication;
+    if (isHerald || only.dueAt().isEmpty()) {
+      return only.delay();
+    }
+    Duration left = Duration.between(Instant.now(), only.dueAt().get());
+    return left.isNegative() ? Duration.ZERO : left;
   }
 
   private boolean hasHeaders() {

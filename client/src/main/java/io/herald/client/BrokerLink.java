@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import java.util.ArrayList;
 import io.herald.common.text.GoDuration;
 import io.herald.common.text.Printable;
 import io.herald.protocol.error.ErrorCode;
@@ -207,15 +208,24 @@ final class BrokerLink extends Link implements Connection.Handler {
 
   @Override
   public void fill(CommandBuffer out) {
+    Connection open = connection;
+    boolean takesHeaders = open != null && open.supportsHeaders();
     List<Batch> next;
+    List<Batch> unsupported = new ArrayList<>(0);
     lock.lock();
     try {
-      next = outbox.nextWrite();
+      next =
+          open == null || takesHeaders
+              ? outbox.nextWrite()
+              : outbox.nextWrite(it -> it.last().publication.replaces() && unsupported.add(it));
+      unsupported.forEach(batch -> buffer.release(batch.bytes));
     } finally {
       lock.unlock();
     }
-    Connection open = connection;
-    boolean takesHeaders = open != null && open.supportsHeaders();
+    for (Batch batch : unsupported) { // nsqd would ignore the option, and report success
+      String problem = " is not a Herald node, so it cannot replace or cancel messages";
+      buffer.fail(batch.messages, new BrokerRejectedException("E_BAD_OPTION " + address() + problem));
+    }
     boolean takesTimestamps = open != null && open.supportsTimestamps();
     next.forEach(batch -> batch.write(out, takesHeaders, takesTimestamps));
   }
@@ -235,7 +245,7 @@ final class BrokerLink extends Link implements Connection.Handler {
     if (batch == null || !answer.startsWith("OK")) {
       throw new IOException("unexpected response from the broker: " + Printable.of(answer));
     }
-    if (answer.endsWith(NOT_ORDERED) && pool.unordered.add(batch.queue.topic)) {
+    if (answer.endsWith(NOT_ORDERED) && !batch.last().isReminder() && pool.unordered.add(batch.queue.topic)) {
       LOG.warn(
           "topic {} is not ordered: messages with the same partition key may be"
               + " delivered out of order; to preserve their order, set order-by=key"

@@ -1,5 +1,6 @@
 package io.herald.client;
 
+import static io.herald.client.ClientSettings.TOUCH;
 import static io.herald.client.ClientSettings.*;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
@@ -233,6 +234,7 @@ final class Connection implements AutoCloseable {
         .put("message_ids", true)
         .put("timestamps", true)
         .put("site_id", true)
+        .put("auto_touch", settings.value(TOUCH)) // so the reported timeout applies in any channel
         .put("heartbeat_interval", settings.value(HEARTBEAT_INTERVAL).toMillis())
         .put("sample_rate", settings.value(SAMPLE_RATE))
         .put("tls_v1", settings.value(TLS_V1))

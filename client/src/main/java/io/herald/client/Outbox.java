@@ -1,5 +1,6 @@
 package io.herald.client;
 
+import java.util.function.Predicate;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -82,11 +83,16 @@ final class Outbox {
 
   /** The batches to write now, retries first. From now on, they count as unanswered. */
   List<Batch> nextWrite() {
+    return nextWrite(batch -> false);
+  }
+
+  /** Like {@link #nextWrite()}, but drops the batches for which {@code isDropped} returns true. */
+  List<Batch> nextWrite(Predicate<Batch> isDropped) {
     List<Batch> next = new ArrayList<>();
     int size = 0;
     while (size < WRITE_BYTES && canWrite()) {
       Batch batch = retries.isEmpty() ? gather(ready.remove()) : retries.remove();
-      if (keys.divert(batch)) {
+      if (isDropped.test(batch) || keys.divert(batch)) {
         leave(batch);
       } else {
         unanswered.add(batch);

@@ -15,11 +15,22 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
   final Publication publication;
   final long deadline;
   final boolean isAwaited; // the sender is blocked on it, and the future is not shared
+  final boolean isCancellation; // of its key's deferred messages; the body is not sent
   final TopicKey key; // null without a partition key
   BrokerLink broker; // null while stranded; guarded by the producer's lock
   private final byte[] headers; // as JSON; empty = none
 
   Pending(Publication publication, long deadline, boolean isAwaited) {
+    this(publication, deadline, isAwaited, false);
+  }
+
+  static Pending cancellation(String topic, String key, long deadline) {
+    return new Pending(Publication.of(topic, new byte[1]).replacing(key), deadline, true, true);
+  }
+
+  private Pending(
+      Publication publication, long deadline, boolean isAwaited, boolean isCancellation) {
+    this.isCancellation = isCancellation;
     this.publication = publication;
     this.deadline = deadline;
     this.isAwaited = isAwaited;
@@ -64,6 +75,10 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
 
   /** Writes the body. In an extended command, the headers and their length come first. */
   void write(CommandBuffer out, boolean isExtended) {
+    if (isCancellation) {
+      out.int32(0);
+      return;
+    }
     out.int32(writtenBytes(isExtended));
     if (isExtended) {
       out.int16(headers.length);
@@ -79,7 +94,12 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
 
   /** Whether it must be sent in a separate command. */
   boolean isAlone() {
-    return !publication.delay().isZero() || !publication.dedupKey().isEmpty();
+    return isReminder() || !publication.dedupKey().isEmpty();
+  }
+
+  /** Whether it is deferred, or cancels deferred messages. Its key may then not be about order. */
+  boolean isReminder() {
+    return !publication.delay().isZero() || publication.dueAt().isPresent() || publication.replaces();
   }
 
   /** Whether the two messages can be sent in one command. */

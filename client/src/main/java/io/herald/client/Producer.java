@@ -197,8 +197,23 @@ public final class Producer implements AutoCloseable {
 
   /** Like {@link #publish(String, byte[])}, but supports a delay, keys and headers. */
   public PublishResult publish(Publication publication) throws IOException, InterruptedException {
+    return await(tracing.send(publication, message -> accept(message, true)));
+  }
+
+  /**
+   * Cancels the deferred messages with this partition key in every channel, unless they have been
+   * delivered, and blocks until that is stored. It fails as {@link #publish(String, byte[])} does,
+   * and needs Herald. Of several independent nodes, it reaches the one that gets the key's messages
+   * at that moment.
+   */
+  public void cancel(String topic, String partitionKey) throws IOException, InterruptedException {
+    await(accept(Pending.cancellation(topic, partitionKey, System.nanoTime() + timeoutNanos)));
+  }
+
+  private static PublishResult await(CompletableFuture<PublishResult> result)
+      throws IOException, InterruptedException {
     try {
-      return tracing.send(publication, message -> accept(message, true)).get();
+      return result.get();
     } catch (ExecutionException e) {
       Throwable reason = e.getCause();
       if (reason instanceof RejectedExecutionException rejected) {
@@ -242,7 +257,10 @@ public final class Producer implements AutoCloseable {
   }
 
   private CompletableFuture<PublishResult> accept(Publication publication, boolean isAwaited) {
-    Pending message = new Pending(publication, System.nanoTime() + timeoutNanos, isAwaited);
+    return accept(new Pending(publication, System.nanoTime() + timeoutNanos, isAwaited));
+  }
+
+  private CompletableFuture<PublishResult> accept(Pending message) {
     BrokerLink broker;
     boolean isWrittenHere;
     lock.lock();

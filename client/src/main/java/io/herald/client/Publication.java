@@ -1,5 +1,7 @@
 package io.herald.client;
 
+import java.util.Optional;
+import java.time.Instant;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.TopicName;
@@ -26,6 +28,8 @@ import java.util.Objects;
  * @param headers key-value pairs sent with the body; not sent to nsqd
  * @param timestampNanos the timestamp that consumers receive, in nanoseconds since the Unix epoch;
  *     0 = the time at which the broker stores the message
+ * @param dueAt the time of the first delivery, in place of a delay
+ * @param replaces whether it cancels the undelivered deferred messages with its partition key
  */
 @SuppressWarnings("ArrayRecordComponent") // publications are never compared
 public record Publication(
@@ -35,7 +39,9 @@ public record Publication(
     String partitionKey,
     String dedupKey,
     Map<String, String> headers,
-    long timestampNanos) {
+    long timestampNanos,
+    Optional<Instant> dueAt,
+    boolean replaces) {
 
   /**
    * Validates the message as a broker would.
@@ -55,12 +61,30 @@ public record Publication(
     if (timestampNanos < 0) {
       throw new IllegalArgumentException("a timestamp cannot be negative: " + timestampNanos);
     }
+    if (dueAt.isPresent() && !delay.isZero()) {
+      throw new IllegalArgumentException("a message cannot have both a due time and a delay");
+    }
+    if (replaces && partitionKey.isEmpty()) {
+      throw new IllegalArgumentException("a message needs a partition key to replace others");
+    }
     checkKey(partitionKey);
     checkKey(dedupKey);
     headers = Map.copyOf(headers);
     if (Headers.encode(headers).length > Headers.BYTES_MAX) {
       throw new IllegalArgumentException("headers must not exceed 65535 bytes as JSON");
     }
+  }
+
+  /** Creates a message that has no due time and replaces nothing. */
+  public Publication(
+      String topic,
+      byte[] body,
+      Duration delay,
+      String partitionKey,
+      String dedupKey,
+      Map<String, String> headers,
+      long timestampNanos) {
+    this(topic, body, delay, partitionKey, dedupKey, headers, timestampNanos, Optional.empty(), false);
   }
 
   /**
@@ -84,12 +108,25 @@ public record Publication(
 
   /** Delays delivery by up to one hour with nsqd, or up to 30 days with Herald. */
   public Publication after(Duration longer) {
-    return new Publication(topic, body, longer, partitionKey, dedupKey, headers, timestampNanos);
+    return new Publication(topic, body, longer, partitionKey, dedupKey, headers, timestampNanos, dueAt, replaces);
+  }
+
+  /** Delays delivery until this time, within the same limits as a delay. A past time means now. */
+  public Publication at(Instant time) {
+    return new Publication(topic, body, delay, partitionKey, dedupKey, headers, timestampNanos, Optional.of(time), replaces);
+  }
+
+  /**
+   * Sets the partition key, and cancels its earlier deferred messages in the same write; see {@link
+   * Producer#cancel}. This needs Herald.
+   */
+  public Publication replacing(String key) {
+    return new Publication(topic, body, delay, key, dedupKey, headers, timestampNanos, dueAt, true);
   }
 
   /** Sets the partition key, which keeps messages with the same key in order. */
   public Publication withPartitionKey(String key) {
-    return new Publication(topic, body, delay, key, dedupKey, headers, timestampNanos);
+    return new Publication(topic, body, delay, key, dedupKey, headers, timestampNanos, dueAt, replaces);
   }
 
   /**
@@ -97,7 +134,7 @@ public record Publication(
    * run publishes it again.
    */
   public Publication withDedupKey(String key) {
-    return new Publication(topic, body, delay, partitionKey, key, headers, timestampNanos);
+    return new Publication(topic, body, delay, partitionKey, key, headers, timestampNanos, dueAt, replaces);
   }
 
   /**
@@ -106,7 +143,7 @@ public record Publication(
    * stores the message. It is not sent to nsqd.
    */
   public Publication withTimestampNanos(long nanos) {
-    return new Publication(topic, body, delay, partitionKey, dedupKey, headers, nanos);
+    return new Publication(topic, body, delay, partitionKey, dedupKey, headers, nanos, dueAt, replaces);
   }
 
   /** Adds a header. Herald accepts up to 4 KiB of headers by default (--max-header-size). */
@@ -122,6 +159,6 @@ public record Publication(
     }
     Map<String, String> all = new LinkedHashMap<>(headers);
     all.putAll(more);
-    return new Publication(topic, body, delay, partitionKey, dedupKey, all, timestampNanos);
+    return new Publication(topic, body, delay, partitionKey, dedupKey, all, timestampNanos, dueAt, replaces);
   }
 }

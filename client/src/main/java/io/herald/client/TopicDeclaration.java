@@ -1,5 +1,6 @@
 package io.herald.client;
 
+import java.time.ZoneId;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.name.ChannelName;
@@ -29,6 +30,7 @@ import java.util.TreeSet;
 public final class TopicDeclaration {
   private static final JsonMapper JSON = JsonMapper.builder().build();
   private static final String CHANNELS = "channels";
+  private static final String SCHEDULES = "schedules";
 
   private final String topic;
   private final Map<String, Object> wanted;
@@ -78,6 +80,19 @@ public final class TopicDeclaration {
   public TopicDeclaration withChannel(String channel, Map<String, ?> settings) {
     String name = new ChannelName(channel).value();
     return new TopicDeclaration(topic, wanted, plus(channels, name, settings));
+  }
+
+  /**
+   * Adds a schedule, which publishes {@code body} at the times of a cron expression such as {@code
+   * 30 2 * * *}. Independent nodes reject it, because each of them would publish it.
+   */
+  public TopicDeclaration withSchedule(String name, String cron, ZoneId zone, String body) {
+    Map<Object, Object> all = new LinkedHashMap<>();
+    if (wanted.get(SCHEDULES) instanceof Map<?, ?> earlier) {
+      all.putAll(earlier);
+    }
+    all.put(name, Map.of("cron", cron, "zone", zone.getId(), "body", body));
+    return with(SCHEDULES, all);
   }
 
   private static Map<String, Object> plus(Map<String, Object> all, String name, Object value) {
