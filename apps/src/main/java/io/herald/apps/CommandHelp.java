@@ -23,7 +23,7 @@ final class CommandHelp {
       List.of(
           "Run: start status cluster config",
           "Messages: publish tail search trace dead-letters redrive replay message",
-          "Topics and channels: topic channel stat connection",
+          "Topics and channels: topic channel schedule stat connection",
           "Data: pipe pubsub backup restore import verify");
 
   private CommandHelp() {}

@@ -1,5 +1,6 @@
 package io.herald.apps;
 
+import io.herald.apps.admin.ScheduleCommand;
 import io.herald.apps.admin.ReplayCommand;
 import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
@@ -101,7 +102,7 @@ public final class HeraldCommand implements Runnable {
           "(?s)Value for option option '(.+?)'.*? \\((.+?)\\) should be in \\S+ format but was (.*)");
 
   /** The commands whose subcommands call a node. */
-  private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "cluster");
+  private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "schedule", "cluster");
 
   /** The commands that the launcher script runs itself, and only in a source checkout. */
   private static final Set<String> CHECKOUT_COMMANDS = Set.of("build", "release", "bench");
@@ -338,6 +339,7 @@ public final class HeraldCommand implements Runnable {
         "channel",
         ChannelCommand.class,
         () -> remoteCommand(Subcommands.group(new ChannelCommand(out, confirmation), words)));
+    commands.add("schedule", ScheduleCommand.class, () -> remoteCommand(new ScheduleCommand(out)));
     commands.add("message", MessageCommand.class, () -> remoteCommand(new MessageCommand(out)));
     commands.add(
         "connection", ConnectionCommand.class, () -> remoteCommand(new ConnectionCommand(out)));

@@ -73,6 +73,7 @@ class OpenApiTest {
       }
       callNode();
       callImport();
+      callSchedules();
       callLookup();
       change();
       checkReplicatedStoresRecords();
@@ -122,6 +123,18 @@ class OpenApiTest {
       port.call(200, "POST /channel/cancel" + CHANNEL + "&id=" + deferred.asText(), "");
     }
     both("POST /channel/unblock" + CHANNEL + "&action=retry");
+  }
+
+  private void callSchedules() throws Exception {
+    String named = "?topic=timed&name=n";
+    for (Port port : List.of(nsqd, cluster)) {
+      port.call(200, "POST /topic/schedule" + named + "&cron=0+0+1+1+*&zone=Asia/Tokyo", "run");
+      port.call(200, "GET /topic/schedule" + named, "");
+      port.call(200, "POST /topic/schedule/run" + named, "");
+      port.call(200, "POST /topic/schedule/delete" + named, "");
+      port.call(404, "POST /topic/schedule/delete" + named, "");
+      port.call(200, "POST /message/cancel?topic=timed&key=k", "");
+    }
   }
 
   private void callImport() throws Exception {

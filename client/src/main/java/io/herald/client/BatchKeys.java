@@ -54,7 +54,7 @@ final class BatchKeys {
     String once = first.dedupKey();
     batch.keepsKey = !once.isEmpty();
     batch.key = isAnywhere ? once : "";
-    if (once.isEmpty() && isIdempotent) {
+    if (once.isEmpty() && isIdempotent && !batch.last().isCancellation) {
       Avoided avoid = avoided.get(batch.queue.topic);
       do {
         once = keyPrefix + batches++;

@@ -155,9 +155,10 @@ record ChannelRoutes(Broker broker) {
       throw HttpError.invalid("channel: required, because deleting a topic can never be undone");
     }
     Undo.Action ofChannel = action.equals("delete") ? Undo.Action.DELETE_CHANNEL : Undo.Action.SKIP;
+    Undo.Action discard = channel.isPresent() ? ofChannel : Undo.Action.EMPTY_TOPIC;
     return new DescribeUndo(channel, PartitionRequest.ALL)
-        .text(broker, exchange.topic(), channel.isPresent() ? ofChannel : Undo.Action.EMPTY_TOPIC)
-        .thenApply(UndoDescription::new);
+        .ask(broker, exchange.topic())
+        .thenApply(undo -> new UndoDescription(undo.text(discard), undo.position()));
   }
 
   private static long sum(Collection<SeekResult> all, ToLongFunction<SeekResult> count) {

@@ -1,8 +1,11 @@
 package io.herald.http;
 
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_DEFAULT;
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_ABSENT;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static io.herald.http.route.Access.CONSUME;
 
+import java.util.Comparator;
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
@@ -94,6 +97,7 @@ record ConsumeRoutes(Broker broker) {
    * @param receipt proves in later requests that the caller received the message, since an ID can
    *     be guessed
    * @param attempts the number of deliveries, including this one
+   * @param timeoutAt when the message is redelivered, unless it is settled or touched
    * @param key the partition key; null if the publisher specified none
    */
   record Message(
@@ -102,6 +106,7 @@ record ConsumeRoutes(Broker broker) {
       Instant publishedAt,
       long timestamp,
       int attempts,
+      @JsonInclude(NON_ABSENT) Optional<Instant> timeoutAt,
       @JsonInclude(JsonInclude.Include.NON_NULL) @JsonSerialize(using = HeraldJson.Payload.class)
           String key,
       @JsonInclude(NON_EMPTY) @JsonSerialize(contentUsing = HeraldJson.Payload.class)
@@ -116,6 +121,7 @@ record ConsumeRoutes(Broker broker) {
           Instant.ofEpochSecond(0, message.timestampNanos()),
           message.timestampNanos(),
           message.attempts(),
+          time(message.timeoutAtMillis()),
           message.key().isEmpty() ? null : message.key(),
           Headers.parse(message.headers()),
           body.text(),
@@ -127,8 +133,34 @@ record ConsumeRoutes(Broker broker) {
    * {@code POST /channel/finish}, {@code /channel/requeue} and {@code /channel/touch}.
    *
    * @param notInFlight IDs of the messages that were already finished or had timed out
+   * @param timeoutAt after a touch, the earliest of the new timeouts
+   * @param isAtMaxTimeout whether {@code max-msg-timeout} has limited a touch
    */
-  record Outcome(TopicName topic, ChannelName channel, int done, List<String> notInFlight) {}
+  record Outcome(
+      TopicName topic,
+      ChannelName channel,
+      int done,
+      List<String> notInFlight,
+      @JsonInclude(NON_ABSENT) Optional<Instant> timeoutAt,
+      @JsonInclude(NON_DEFAULT) boolean isAtMaxTimeout) {
+    static Outcome of(TopicName topic, ChannelName channel, int asked, List<Settled> answers) {
+      List<String> failed =
+          answers.stream()
+              .flatMap(answer -> answer.notInFlight().stream())
+              .map(MessageId::toString)
+              .toList();
+      Optional<Instant> timeoutAt =
+          answers.stream()
+              .flatMap(answer -> time(answer.timeoutAtMillis()).stream())
+              .min(Comparator.naturalOrder());
+      boolean isAtMax = answers.stream().anyMatch(Settled::isAtMaxTimeout);
+      return new Outcome(topic, channel, asked - failed.size(), failed, timeoutAt, isAtMax);
+    }
+  }
+
+  private static Optional<Instant> time(long millis) {
+    return millis == 0 ? Optional.empty() : Optional.of(Instant.ofEpochMilli(millis));
+  }
 
   /** The HTTP consumer that has received messages from a partition. */
   private record Recipient(int partition, long consumer) {}
@@ -196,7 +228,7 @@ record ConsumeRoutes(Broker broker) {
             channel,
             (int) query.number("max", 1, MESSAGES_MAX, MESSAGES_DEFAULT),
             wait,
-            query.duration("timeout", SHORTEST, Duration.ofDays(1)),
+            query.duration("timeout", SHORTEST, Duration.ofDays(365)),
             client(exchange),
             responded);
     HttpClientStats connection = exchange.client(broker.stats());
@@ -332,7 +364,7 @@ record ConsumeRoutes(Broker broker) {
       ChannelName channel,
       Map<Recipient, List<Long>> idsByRecipient,
       BiFunction<Long, List<Long>, TopicRequest> requests) {
-    List<CompletableFuture<List<Long>>> answers =
+    List<CompletableFuture<Settled>> answers =
         idsByRecipient.entrySet().stream()
             .map(each -> requests.apply(each.getKey().consumer(), each.getValue()))
             .map(request -> broker.ask(topic, request))
@@ -340,7 +372,7 @@ record ConsumeRoutes(Broker broker) {
                 answered ->
                     answered
                         .thenApply(
-                            all -> all.as(Settled.class).values().iterator().next().notInFlight())
+                            all -> all.as(Settled.class).values().iterator().next())
                         .toCompletableFuture())
             .toList();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))
@@ -354,12 +386,8 @@ record ConsumeRoutes(Broker broker) {
         .thenApply(
             answered -> {
               int asked = idsByRecipient.values().stream().mapToInt(List::size).sum();
-              List<String> failed =
-                  answers.stream()
-                      .flatMap(answer -> answer.join().stream())
-                      .map(MessageId::toString)
-                      .toList();
-              return new Outcome(topic, channel, asked - failed.size(), failed);
+              return Outcome.of(
+                  topic, channel, asked, answers.stream().map(CompletableFuture::join).toList());
             });
   }
 

@@ -32,7 +32,7 @@ import java.util.stream.StreamSupport;
  * </pre>
  *
  * <p>Every field is optional. Channels without settings may be a list of names, or a
- * comma-separated string.
+ * comma-separated string. {@link DeclaredSchedules} describes the field {@code schedules}.
  *
  * @param partitions the minimum number of partitions; 0 = any
  */
@@ -40,7 +40,8 @@ record DeclarationBody(
     int partitions,
     boolean isOrdered,
     Map<String, String> settings,
-    SortedMap<ChannelName, Map<String, String>> channels) {
+    SortedMap<ChannelName, Map<String, String>> channels,
+    DeclaredSchedules schedules) {
   private static final String PARTITIONS = "partitions";
   private static final String ORDERED = "ordered";
   private static final String CHANNELS = "channels";
@@ -69,6 +70,10 @@ record DeclarationBody(
 
   /** Parses JSON, or rejects it with a message that says what is wrong. */
   static DeclarationBody read(byte[] json) {
+    return read(parse(json));
+  }
+
+  private static JsonNode parse(byte[] json) {
     JsonNode wanted;
     try {
       wanted = JSON.readTree(json);
@@ -80,21 +85,29 @@ record DeclarationBody(
     if (!wanted.isObject() && !isNothing(wanted)) {
       throw notAnObject();
     }
+    return wanted;
+  }
+
+  private static DeclarationBody read(JsonNode wanted) {
     int partitions = 0;
     boolean isOrdered = false;
     Map<String, String> settings = new TreeMap<>();
     SortedMap<ChannelName, Map<String, String>> channels = new TreeMap<>();
+    DeclaredSchedules schedules = DeclaredSchedules.NONE;
     for (Map.Entry<String, JsonNode> each : wanted.properties()) {
       JsonNode value = each.getValue();
       switch (each.getKey()) {
         case PARTITIONS -> partitions = partitions(value);
         case ORDERED -> isOrdered = isTrue(value);
         case CHANNELS -> addChannels(value, channels);
+        case DeclaredSchedules.FIELD ->
+            schedules = isNothing(value) ? schedules : DeclaredSchedules.read(value);
+        case "schedule" -> throw HttpError.invalid("schedule: unknown; did you mean schedules?");
         default -> settings.put(each.getKey(), text(each.getKey(), value));
       }
     }
     return new DeclarationBody(
-        partitions, isOrdered, checked(RuntimeSettings.TOPIC, settings, ""), channels);
+        partitions, isOrdered, checked(RuntimeSettings.TOPIC, settings, ""), channels, schedules);
   }
 
   /** Whether a value is absent, null or blank. As in YAML, a key may have no value. */

@@ -171,7 +171,9 @@ public final class NsqdRoutes implements HttpSite {
     BooleanSupplier hasIndependentNodes = () -> !isShared && hasPeers(status, lookupds);
     Supplier<StoreSettings> store =
         () -> status.settingsInEffect().orElse(settings.settings()).store();
-    ConfigureRoutes.addTo(routes, brokers, store, hasIndependentNodes);
+    ScheduleRoutes schedules = new ScheduleRoutes(brokers, hasIndependentNodes, maxMsgSize);
+    schedules.addTo(routes);
+    ConfigureRoutes.addTo(routes, brokers, store, hasIndependentNodes, schedules);
     InspectRoutes.addTo(routes, brokers, hasIndependentNodes);
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
     DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
@@ -195,6 +197,7 @@ public final class NsqdRoutes implements HttpSite {
         .addReading("POST", "/pub", PUBLISH, publish::pub)
         .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
         .addReading("POST", "/mpub", PUBLISH, publish::mpub)
+        .addOwn("POST", "/message/cancel", PUBLISH, publish::cancel)
         .addReading("POST", "/v1/logs", PUBLISH, new OtlpRoute(runtime, broker, settings)::logs);
   }
 

@@ -3,6 +3,8 @@ package io.herald.http;
 import static io.herald.protocol.command.PublishParameters.SKIP_OVERSIZED;
 import static java.util.Comparator.comparingLong;
 
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.protocol.message.DedupKey;
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
@@ -48,7 +50,7 @@ import java.util.stream.Collectors;
 
 /**
  * /pub and /mpub, with nsqd's checks in nsqd's order and the options of {@link PublishParameters};
- * and /pub_ext, which is Youzan's name for a /pub with headers.
+ * /pub_ext, which is Youzan's name for a /pub with headers; and /message/cancel.
  */
 record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) {
   private static final String OK = "OK";
@@ -83,6 +85,29 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
                 .body(limits.maxMsgSize(), tooBig)
                 .thenCompose(body -> publish(exchange, body))
                 .thenApplyAsync(PublishRoutes::answer, runtime.executor()));
+  }
+
+  record KeyCanceled(TopicName topic, String key) {}
+
+  CompletionStage<KeyCanceled> cancel(Exchange exchange) {
+    TopicName topic = exchange.topic();
+    String key;
+    try { // decoded as for a publish, which rejects what is not UTF-8
+      key = PublishParameters.ofQuery(rawQuery(exchange)).options().partitionKey();
+    } catch (PublishParameters.Invalid option) {
+      throw HttpError.invalid(option.getMessage());
+    }
+    if (key.isEmpty()) {
+      throw HttpError.invalid("key: must be " + DedupKey.RULE);
+    }
+    KeyCanceled canceled = new KeyCanceled(topic, key);
+    return broker
+        .cancel(topic, key, exchange.publisher(""), exchange.cancellation())
+        .thenApply(done -> canceled);
+  }
+
+  private static String rawQuery(Exchange exchange) {
+    return exchange.request().getUri().rawQueryString().orElse("");
   }
 
   /** The memory to reserve for a body of unknown length. */
@@ -155,6 +180,10 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       return !key.isEmpty() || partition >= 0;
     }
 
+    boolean replaces() {
+      return metadata.MARKER;
+    }
+
     Options with(String otherKey, PublishMetadata otherMetadata, String otherHeaders) {
       return new Options(
           otherKey, partition, deferMillis, otherMetadata, otherHeaders, client, cancellation);
@@ -184,21 +213,26 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     long deferMillis = deferMillis(exchange.query());
     try {
       PublishParameters parameters =
-          PublishParameters.ofQuery(exchange.request().getUri().rawQueryString().orElse(""));
+PublishParameters.ofQuery(rawQuery(exchange));
       String json = headers(exchange, parameters);
+      parameters.check(
+          exchange.query().find("defer").isPresent(),
+          NodeClock.millis(),
+          limits.maxDeferTimeout().toMillis());
       PublishOptions keys = parameters.options();
       HttpClientStats client = exchange.client(broker.stats());
       PublishMetadata from = exchange.publisher("");
       int partition =
           (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION - 1, -1);
       if (partition >= 0 && (deferMillis > 0 || !keys.equals(PublishOptions.NONE))) {
-        throw new HttpError(400, "BAD_OPTION - partition: not allowed with key, once or defer");
+        throw new HttpError(400, "BAD_OPTION - partition: not allowed with key, once, defer or at");
       }
+      PublishMetadata once = keys.once().map(from::once).orElse(from);
       return new Options(
           keys.partitionKey(),
           partition,
-          deferMillis,
-          keys.once().map(from::once).orElse(from),
+          keys.delayMillis(deferMillis),
+          keys.replaces() ? once.replacing(keys.partitionKey()) : once,
           json,
           client,
           exchange.cancellation());
@@ -525,12 +559,12 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       if (weightedCount() > ClientMemory.PUBLISH_MESSAGES_MAX) {
         throw new HttpError(413, "BODY_TOO_BIG - " + ClientMemory.tooManyMessages(hasHeaders()));
       }
-      if (options.metadata().key().isPresent() && splitter.messages.closedBytes() > ATOMIC_BYTES) {
+      boolean hasKey = options.metadata().key().isPresent();
+      if ((hasKey || options.replaces()) && splitter.messages.closedBytes() > ATOMIC_BYTES) {
         throw new HttpError(
             413,
-            "BODY_TOO_BIG - with a deduplication key, the limit is "
-                + ATOMIC_BYTES
-                + " bytes of messages");
+            "BODY_TOO_BIG - with %s, the limit is %d bytes of messages"
+                .formatted(hasKey ? "a deduplication key" : "replace=true", ATOMIC_BYTES));
       }
     }
 

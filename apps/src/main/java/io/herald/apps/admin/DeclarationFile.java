@@ -1,5 +1,6 @@
 package io.herald.apps.admin;
 
+import java.util.regex.Pattern;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -38,6 +39,8 @@ final class DeclarationFile {
   private static final int DEPTH_MAX = 20;
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
+  private static final Pattern BARE_CRON = Pattern.compile("\\bcron: +[^'\" ]");
+
   private final String name;
   private int values;
   private int chars;
@@ -66,7 +69,7 @@ final class DeclarationFile {
     } catch (MarkedYAMLException broken) {
       int line = broken.getProblemMark().getLine() + 1;
       String context = broken.getContext() == null ? "" : " (" + broken.getContext() + ")";
-      String problem = broken.getProblem() + context + noBreakSpace(text);
+      String problem = broken.getProblem() + context + noBreakSpace(text) + cronHint(text, line);
       throw new IOException(name + ", line " + line + ": " + problem, broken);
     } catch (YAMLException | IllegalArgumentException broken) { // the latter for a wrong escape
       throw new IOException(name + ": " + broken.getMessage(), broken);
@@ -79,6 +82,13 @@ final class DeclarationFile {
     return line == 0
         ? ""
         : "; line " + line + " has a no-break space, which YAML reads as a letter";
+  }
+
+  /** In YAML, a value that starts with a star is an alias, and none may start with an at sign. */
+  private static String cronHint(String text, int line) {
+    boolean isBare =
+        text.lines().skip(line - 1L).limit(1).anyMatch(each -> BARE_CRON.matcher(each).find());
+    return isBare ? "; put the cron expression in quotes" : "";
   }
 
   private static Node compose(String text) {

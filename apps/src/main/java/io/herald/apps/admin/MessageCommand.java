@@ -4,12 +4,14 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.Subject;
 import java.io.PrintStream;
+import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-@Command(name = "message", description = "Cancel a deferred message.")
+@Command(name = "message", description = "Cancel deferred messages.")
 public final class MessageCommand extends CommandGroup {
   private final PrintStream out;
 
@@ -17,18 +19,60 @@ public final class MessageCommand extends CommandGroup {
     this.out = out;
   }
 
-  @Command(name = "cancel", description = "Cancel a deferred message in one channel.")
+  @Command(
+      name = "cancel",
+      description = "Cancel a key's deferred messages in all channels, or one message in one.")
   void cancel(
       @Mixin NodeOptions node,
-      @Mixin Subject.OfChannel channel,
-      @Parameters(index = "2", paramLabel = "ID", description = "The message ID, 16 hex digits.")
-          String id)
+      @Parameters(index = "0", paramLabel = "TOPIC", description = "The topic.") String topic,
+      @Parameters(
+              index = "1",
+              arity = "0..1",
+              paramLabel = "CHANNEL",
+              description = "With an ID, the channel. TOPIC/CHANNEL also works, as one argument.")
+          String channel,
+      @Parameters(
+              index = "2",
+              arity = "0..1",
+              paramLabel = "ID",
+              description = "The message ID, 16 hex digits.")
+          String id,
+      @Option(
+              names = "--key",
+              paramLabel = "KEY",
+              description = "Cancel the undelivered deferred messages with this partition key.")
+          String key)
       throws NodeException {
-    Subject subject = channel.subject();
+    List<String> words = new ArrayList<>(List.of(topic.split("/", 2)));
+    for (String word : new String[] {channel, id}) {
+      if (word != null) {
+        words.add(word);
+      }
+    }
+    node.require(
+        words.size() == (key == null ? 3 : 1),
+        "specify either TOPIC --key=KEY, which affects all channels, or TOPIC CHANNEL ID");
+    if (key == null) {
+      cancelId(node, Subject.channel(spec, words.get(0), words.get(1)), words.get(2));
+    } else {
+      cancelKey(node, Subject.topic(spec, topic), key);
+    }
+  }
+
+  private void cancelId(NodeOptions node, Subject subject, String id) throws NodeException {
     NodeResponses done = node.change(subject.at("/channel/cancel").with("id", id));
     node.print( // only one node has the message
         out,
         done.byNode().values().iterator().next(),
         List.of("canceled message %s in %s/%s".formatted(id, subject.topic(), subject.channel())));
+  }
+
+  private void cancelKey(NodeOptions node, Subject topic, String key) throws NodeException {
+    NodeResponses done = node.change(topic.at("/message/cancel").with("key", key));
+    node.print(
+        out,
+        done.byNode().values().iterator().next(),
+        List.of("canceled any deferred messages with key %s in %s".formatted(key, topic)));
+    done.requireAll(); // a node that is missing may still deliver one
   }
 }

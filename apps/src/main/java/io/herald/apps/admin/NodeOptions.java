@@ -54,6 +54,11 @@ public final class NodeOptions extends HttpOptions {
     return change(thisNode ? target : target.with("node", name));
   }
 
+  /** An independent node accepts a schedule only from a user who has chosen that node. */
+  RequestTarget forSchedules(RequestTarget target) {
+    return target.with("this_node", thisNode ? true : null);
+  }
+
   private RequestTarget forAll(RequestTarget target) {
     return thisNode ? target : target.with("cluster", "true");
   }

@@ -3,6 +3,8 @@ package io.herald.apps.admin;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.regex.Pattern;
+import java.time.Instant;
 import java.util.Arrays;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.apps.api.HttpOptions;
@@ -52,6 +54,9 @@ public final class PublishCommand implements Callable<Integer> {
   /** The maximum total size of the lines in an atomic publish, which are all buffered. */
   private static final int ATOMIC_BYTES_MAX = 5 << 20;
 
+  private static final Pattern YEAR_OR_UNIX_TIME =
+      Pattern.compile("(?s).*(?<![\\d+.])\\d{4,}(?![\\da-z]).*");
+
   private final InputStream in;
   private final PrintStream out;
 
@@ -84,6 +89,24 @@ public final class PublishCommand implements Callable<Integer> {
         paramLabel = "DURATION",
         description = "Delay delivery, for example by 90s or 1h30m.")
     private Duration delay;
+
+    @Option(
+        names = "--at",
+        paramLabel = "TIME",
+        description = "Delay delivery until a date and time, such as '2027-03-01 09:00'.")
+    private String at;
+
+    @Option(
+        names = "--replace",
+        description =
+            "Also cancel the undelivered deferred messages with this --key."
+                + " Several lines are one atomic publish of up to 5 MiB.")
+    private boolean replaces;
+
+    /** A later part of the input must not count as a duplicate, or replace an earlier part. */
+    boolean isAtomic() {
+      return once != null || replaces;
+    }
 
     @Option(
         names = {"--once", "--idempotency-key"},
@@ -129,6 +152,8 @@ public final class PublishCommand implements Callable<Integer> {
   @Override
   public Integer call() throws NodeException {
     node.require(!"".equals(message.once), "the idempotency key must not be empty");
+    node.require(message.at == null || message.delay == null, "--at and --delay exclude each other");
+    node.require(!message.replaces || message.key != null, "--replace needs --key");
     RequestTarget target = target(body == null ? "/mpub?binary=true" : "/pub");
     try {
       if (body == null) {
@@ -156,11 +181,21 @@ public final class PublishCommand implements Callable<Integer> {
             .at(path)
             .with("key", message.key)
             .with("once", message.once)
+            .with("at", message.at == null ? null : dueTime(message.at))
+            .with("replace", message.replaces ? true : null)
             .with("defer", message.delay == null ? null : Long.valueOf(message.delay.toMillis()));
     for (Map.Entry<String, String> header : message.headers.entrySet()) {
       target = target.with("header." + header.getKey(), header.getValue());
     }
     return target;
+  }
+
+  /** Other commands read an age or a time of day as the past, which here would mean "now". */
+  private Instant dueTime(String text) {
+    node.require(
+        YEAR_OR_UNIX_TIME.matcher(text).matches(),
+        "--at=" + text + ": must include a date, as in '2027-03-01 09:00'; or use --delay");
+    return node.time("--at", text);
   }
 
   private void publishLines(RequestTarget target) throws IOException, NodeException {
@@ -178,7 +213,7 @@ public final class PublishCommand implements Callable<Integer> {
       }
       line.write(buffer, start, length - start);
       node.require(line.size() <= MESSAGE_BYTES_MAX, "a line is longer than 32 MiB");
-      if (message.once == null && (linesBytes >= BATCH_BYTES || in.available() == 0)) {
+      if (!message.isAtomic() && (linesBytes >= BATCH_BYTES || in.available() == 0)) {
         send(target);
       }
     }
@@ -193,8 +228,8 @@ public final class PublishCommand implements Callable<Integer> {
       lines.add(bytes);
       linesBytes += Integer.BYTES + bytes.length;
       node.require(
-          message.once == null || linesBytes + Integer.BYTES <= ATOMIC_BYTES_MAX,
-          "an idempotency key covers at most 5 MiB of lines; nothing was published");
+          !message.isAtomic() || linesBytes + Integer.BYTES <= ATOMIC_BYTES_MAX,
+          (message.replaces ? "--replace" : "an idempotency key") + " covers at most 5 MiB of lines; nothing was published");
     }
   }
 

@@ -146,6 +146,8 @@ public final class TopicCommand extends CommandGroup {
         "      billing:",
         "        max-attempts: 3    # any setting of herald channel config",
         "      shipping:",
+        "    schedules:",
+        "      nightly: {cron: '30 2 * * *', zone: Europe/Berlin, body: run}",
         ""
       })
   void apply(
@@ -191,7 +193,7 @@ public final class TopicCommand extends CommandGroup {
               consent.isGiven(),
               "configure",
               subject,
-              request,
+              wanted.has("schedules") ? node.forSchedules(request) : request,
               target -> node.change(target, body));
     } catch (NodeException | ParameterException failure) {
       throw new NodeException(subject + ": " + failure.getMessage(), failure);

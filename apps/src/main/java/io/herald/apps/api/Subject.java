@@ -65,12 +65,7 @@ public record Subject(String topic, String channel) {
     }
 
     public Subject subject() {
-      String ofTopic = topic.subject().topic();
-      if (!ChannelName.isValid(channel)) {
-        throw new ParameterException(
-            topic.spec.commandLine(), "CHANNEL " + channel + ": a name" + RULE);
-      }
-      return new Subject(ofTopic, channel);
+      return channel(topic.spec, topic.topic, channel);
     }
   }
 
@@ -87,6 +82,15 @@ public record Subject(String topic, String channel) {
       throw new ParameterException(spec.commandLine(), "TOPIC " + topic + ": a name" + RULE + hint);
     }
     return new Subject(topic, "");
+  }
+
+  /** A channel; throws ParameterException if a name is invalid. */
+  public static Subject channel(CommandSpec spec, String topic, String channel) {
+    String ofTopic = topic(spec, topic).topic();
+    if (!ChannelName.isValid(channel)) {
+      throw new ParameterException(spec.commandLine(), "CHANNEL " + channel + ": a name" + RULE);
+    }
+    return new Subject(ofTopic, channel);
   }
 
   /** A request with this topic and channel in its query. */

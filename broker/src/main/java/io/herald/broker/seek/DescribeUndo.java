@@ -27,10 +27,14 @@ public record DescribeUndo(Optional<ChannelName> channel, int partition)
     implements PartitionRequest, Retryable {
   /** Asks the partitions, and returns the {@link Undo#text} for all of them. */
   public CompletionStage<String> text(Broker broker, TopicName topic, Undo.Action action) {
+    return ask(broker, topic).thenApply(sum -> sum.text(action));
+  }
+
+  /** Asks the partitions, and combines their results. */
+  public CompletionStage<Undo> ask(Broker broker, TopicName topic) {
     return broker
         .ask(topic, this)
-        .thenApply(results -> results.as(Undo.class).values().stream().reduce(Undo::plus))
-        .thenApply(sum -> sum.orElseThrow().text(action));
+        .thenApply(all -> all.as(Undo.class).values().stream().reduce(Undo::plus).orElseThrow());
   }
 
   /** Like {@link #text}, for a confirmation, which is needed even if this query fails. */

@@ -61,7 +61,7 @@ public record Undo(
   }
 
   /** Says whether, for how long and how the action can be undone, in lowercase without a period. */
-  String text(Action action) {
+  public String text(Action action) {
     return switch (obstacle) {
       case EPHEMERAL_TOPIC -> "this cannot be undone, because the topic is ephemeral";
       case EPHEMERAL_CHANNEL -> "this cannot be undone reliably, because the channel is ephemeral";
@@ -71,6 +71,12 @@ public record Undo(
               + " topic, so its oldest messages may be deleted at once";
       case NONE -> "this can be undone " + replay(action);
     };
+  }
+
+  /** The position that brings all discarded messages back; empty if there is none. */
+  public Optional<String> position() {
+    return from.filter(time -> obstacle == Obstacle.NONE)
+        .map(time -> time.isAfter(Instant.EPOCH) ? time.toString() : "beginning");
   }
 
   private String replay(Action action) {

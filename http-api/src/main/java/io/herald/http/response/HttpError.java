@@ -51,6 +51,7 @@ public final class HttpError extends RuntimeException {
               "the topic already exists and is not ordered; ordering can only be set when"
                   + " a topic is created"),
           Map.entry("CHANNEL_NOT_FOUND", "the topic has no such channel"),
+          Map.entry("SCHEDULE_NOT_FOUND", "the topic has no such schedule"),
           Map.entry("UNAUTHORIZED", "the request needs a token: Authorization: Bearer TOKEN"),
           Map.entry("INVALID_TOKEN", "the token is invalid or has been revoked"),
           Map.entry(

@@ -306,7 +306,7 @@ public final class ResponseBodies {
   }
 
   /** {@code GET /topic/undo}: whether, for how long and how a discard could be undone. */
-  public record UndoDescription(String undo) {}
+  public record UndoDescription(String undo, @JsonInclude(NON_ABSENT) Optional<String> from) {}
 
   /**
    * {@code POST /channel/cancel}.

@@ -1,5 +1,7 @@
 package io.herald.http.route;
 
+import io.herald.cluster.node.FormatInUse;
+import io.herald.common.format.DataFormat;
 import akka.Done;
 import akka.actor.Cancellable;
 import akka.http.javadsl.model.AttributeKey;
@@ -240,6 +242,13 @@ public final class Exchange {
    */
   public PublishMetadata publisher(String clientId) {
     return PublishMetadata.of(remoteAddress(), clientId, caller().map(Caller::name).orElse(""));
+  }
+
+  /** Rejects the request with 503 unless this data format is in use; {@code what} is a plural. */
+  public void requireFormat(DataFormat format, String what) {
+    if (!FormatInUse.of(runtime.system()).get().isAtLeast(format)) {
+      throw new HttpError(503, "NOT_AVAILABLE", what + " cannot be used until all nodes are upgraded");
+    }
   }
 
   /** Adds a remark to the request's line in the audit log. */

@@ -89,9 +89,10 @@ both:
     role: admin
     cluster: true
     summary: Create or update a topic and its channels
-    description: No channel is deleted, and settings that the body omits keep their values.
+    description: No channel or schedule is deleted, and settings that the body omits keep their values.
     query:
       <<: *topic
+      this_node?: &thisNode boolean=false Accept that only this node runs the schedules. A node that has independent peers requires it.
       <<: &confirmed
         dry_run?: boolean=false Only report what would happen.
         confirm?: boolean=false Proceed even if this discards unfinished messages.
@@ -99,7 +100,7 @@ both:
       Herald-Restored?: enum(true) Set by `herald restore`, to keep stored values that are otherwise rejected as likely mistakes, such as `dead-letter-topic=-`.
     body: {application/json: TopicDeclaration At most 64 KiB.}
     returns: AppliedTopic
-    errors: {409: TOPIC_NOT_ORDERED CONFIRMATION_REQUIRED, 413: BODY_TOO_BIG}
+    errors: {409: TOPIC_NOT_ORDERED CONFIRMATION_REQUIRED THIS_NODE_REQUIRED, 413: BODY_TOO_BIG}
   POST /loglevel/set:
     id: setLogLevel
     tag: Node
@@ -148,10 +149,12 @@ nsqd:
     query: &publishing
       <<: *topic
       defer?: int64=0 The delay before delivery in milliseconds, up to `--max-defer-timeout`.
+      at?: string The time of delivery, in RFC 3339 or Unix milliseconds, up to `--max-defer-timeout` ahead. A past time means now. Not allowed with `defer`.
+      replace?: boolean=false Also cancel the undelivered deferred messages with this `key`, in the same write.
       key?: Key The partition key. Messages with the same key go to the same partition.
       once?: Key The deduplication key. A repeated publish with this key is not stored again.
       headers?: HeaderParameters Message headers, each sent as `header.NAME=VALUE`.
-      partition?: 0..1023 The partition of an existing topic, as in Youzan's NSQ. Not allowed with `key`, `once` or `defer`.
+      partition?: 0..1023 The partition of an existing topic, as in Youzan's NSQ. Not allowed with `key`, `once`, `defer` or `at`.
       ext?: string Message headers as a JSON object, as in Youzan's NSQ. Request headers named `X-Nsqext-NAME` also become message headers.
     headers:
       Idempotency-Key?: Key The same as `once`.
@@ -212,6 +215,16 @@ nsqd:
     origin: youzan
     cluster: false
     summary: Publish a message (Youzan's name for /pub)
+  POST /message/cancel:
+    id: cancelByKey
+    tag: Publishing
+    role: publish
+    cluster: true
+    summary: Cancel the deferred messages with a key
+    description: Applies to the earlier deferred publishes with this partition key, in every channel that has not delivered them. It succeeds even if there are none. They count as deferred until they are due.
+    query: {<<: *topic, key: Key The partition key.}
+    returns: KeyCancellation
+    errors: *noTopic
   POST /v1/logs:
     id: exportLogs
     tag: Publishing
@@ -250,7 +263,7 @@ nsqd:
       <<: *channel
       max?: 1..1000=10 The maximum number of messages. A response is also limited to about 4 MiB.
       wait?: Duration=20s How long to wait for the first message, from 1s to 50s.
-      timeout?: Duration The time until unfinished messages are redelivered, from 1s to `--max-msg-timeout`. Defaults to `--msg-timeout`.
+      timeout?: Duration The time until unfinished messages are redelivered, from 1s to the channel's or the node's `max-msg-timeout`. Defaults to their `msg-timeout`.
     returns: ReceivedMessages
   POST /channel/finish:
     id: finish
@@ -380,6 +393,51 @@ nsqd:
     query: {<<: [*topic, *confirmed], TOPIC_SETTINGS: string}
     returns: Settings
     errors: {404: TOPIC_NOT_FOUND, 409: CONFIRMATION_REQUIRED}
+  GET /topic/schedule:
+    id: listSchedules
+    tag: Topics
+    role: read
+    cluster: true
+    summary: List a topic's schedules
+    query: {<<: *topic, 'name?': string Only this schedule.}
+    returns: ScheduleList
+    errors: &noSchedule {404: TOPIC_NOT_FOUND SCHEDULE_NOT_FOUND}
+  POST /topic/schedule:
+    id: setSchedule
+    tag: Topics
+    role: admin
+    cluster: true
+    summary: Create or replace a schedule
+    description: The topic is created if necessary.
+    query:
+      <<: &schedule
+        topic: TopicName The topic.
+        name: string The schedule's name, of 1 to 64 letters, digits, `.`, `_` or `-`.
+      cron: &cron string Minute, hour, day, month and weekday, such as `30 2 * * *`.
+      zone?: &zone string=UTC The time zone of `cron`, such as `Europe/Berlin`.
+      this_node?: *thisNode
+    body: {text/plain: 'string The body of each message, up to 16 KiB of UTF-8.'}
+    returns: ScheduleList
+    errors: {409: THIS_NODE_REQUIRED, 413: BODY_TOO_BIG}
+  POST /topic/schedule/delete:
+    id: deleteSchedule
+    tag: Topics
+    role: admin
+    cluster: true
+    summary: Delete a schedule
+    query: *schedule
+    returns: ScheduleResult
+    errors: *noSchedule
+  POST /topic/schedule/run:
+    id: runSchedule
+    tag: Topics
+    role: admin
+    cluster: true
+    summary: Publish a schedule's message now
+    description: The schedule's next time does not change.
+    query: *schedule
+    returns: ScheduleResult
+    errors: {<<: *noSchedule, 429: RATE_LIMITED}
   POST /topic/pause: &onTopic
     id: pauseTopic
     tag: Topics
@@ -1145,6 +1203,7 @@ schemas:
     fields:
       receipt: string Identifies this delivery when you finish, requeue or touch the message.
       attempts: integer The number of deliveries, including this one.
+      timeout_at?: time When it is redelivered unless you finish, requeue or touch it.
   ReceivedMessages:
     extends: [OfChannel]
     fields:
@@ -1154,6 +1213,8 @@ schemas:
     fields:
       done: integer The number of messages that were affected.
       not_in_flight: MessageId[] Messages that were already finished or had timed out.
+      timeout_at?: time After a touch, the earliest of the new timeouts.
+      at_max_timeout?: boolean Present if a message has reached its `max-msg-timeout`, so that no touch can extend it further.
 
   StoredMessage:
     extends: [Message, OfPartition]
@@ -1294,7 +1355,30 @@ schemas:
       partitions?: 1..1024 The minimum number of partitions.
       ordered?: boolean=false Whether messages with the same key are delivered in order.
       channels?: ChannelDeclaration{}|ChannelName[] Channels with their settings, or only their names.
+      schedules?: ScheduleDeclaration{} Schedules by name.
       TOPIC_SETTINGS: SettingValue
+  ScheduleDeclaration:
+    fields:
+      cron: *cron
+      zone?: *zone
+      body: string The body of each message, up to 16 KiB.
+  Schedule:
+    extends: [ScheduleDeclaration]
+    fields:
+      name: string
+      next_at?: time Its next occurrence; in the past while that cannot be stored.
+      last_at?: time Its latest stored occurrence.
+  ScheduleList:
+    fields:
+      topic: TopicName
+      schedules: Schedule[] By name.
+  ScheduleResult:
+    fields:
+      topic: TopicName
+      name: string
+      id?: MessageId The message that a run has published.
+  KeyCancellation:
+    fields: {topic: TopicName, key: string}
   ChannelDeclaration:
     fields: {CHANNEL_SETTINGS: SettingValue}
   AppliedTopic:
@@ -1392,6 +1476,7 @@ schemas:
   Undo:
     fields:
       undo: string Whether, for how long and how the discarded messages could be replayed.
+      from?: Position Where to seek to get them back; absent if there are none, or if that would not get all of them back.
   StartPosition:
     extends: [OfPartition]
     fields:
