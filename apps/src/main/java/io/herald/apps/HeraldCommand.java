@@ -1,7 +1,5 @@
 package io.herald.apps;
 
-import io.herald.apps.admin.ScheduleCommand;
-import io.herald.apps.admin.ReplayCommand;
 import io.herald.apps.admin.ChannelCommand;
 import io.herald.apps.admin.ClusterCommand;
 import io.herald.apps.admin.ClusterRecoverCommand;
@@ -12,6 +10,8 @@ import io.herald.apps.admin.MessageCommand;
 import io.herald.apps.admin.NsqStatCommand;
 import io.herald.apps.admin.PublishCommand;
 import io.herald.apps.admin.RedriveCommand;
+import io.herald.apps.admin.ReplayCommand;
+import io.herald.apps.admin.ScheduleCommand;
 import io.herald.apps.admin.SearchCommand;
 import io.herald.apps.admin.StatCommand;
 import io.herald.apps.admin.StatusCommand;
@@ -102,7 +102,8 @@ public final class HeraldCommand implements Runnable {
           "(?s)Value for option option '(.+?)'.*? \\((.+?)\\) should be in \\S+ format but was (.*)");
 
   /** The commands whose subcommands call a node. */
-  private static final Set<String> GROUPS = Set.of("topic", "channel", "message", "schedule", "cluster");
+  private static final Set<String> GROUPS =
+      Set.of("topic", "channel", "message", "schedule", "cluster");
 
   /** The commands that the launcher script runs itself, and only in a source checkout. */
   private static final Set<String> CHECKOUT_COMMANDS = Set.of("build", "release", "bench");

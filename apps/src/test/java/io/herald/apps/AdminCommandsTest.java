@@ -5,11 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
-import io.herald.tools.pipe.PartOptions;
-import io.herald.apps.admin.PublishCommand;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.sun.net.httpserver.HttpServer;
+import io.herald.apps.admin.PublishCommand;
 import io.herald.client.BrokerRejectedException;
 import io.herald.client.ClientSettings;
 import io.herald.client.TopicDeclaration;
@@ -20,6 +19,7 @@ import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
+import io.herald.tools.pipe.PartOptions;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -194,6 +194,10 @@ class AdminCommandsTest {
     assertThat(channels("declared.events")).containsExactly("a", "b", "c");
 
     expectRejection(file, "declared.events: {ordered: true}", "declared.events", "is not ordered");
+    assertThat(herald("topic", "apply", apply, "--dry-run")).isOne();
+    Files.writeString(file, "declared.events: {channels: {c: {max-in-flight: 2}}}");
+    assertThat(herald("topic", "apply", apply, "--dry-run")).isOne();
+    assertThat(err.toString(UTF_8)).contains("needs a topic with one partition, not 3");
     expectRejection(
         file,
         "declared.orders: {ttl: 1h, channels: {billing: {order-by: publisher}}}",
@@ -431,6 +435,15 @@ class AdminCommandsTest {
         "search t --field=level!=info|'level!' must name one field",
         "redrive t c --field=level=error,warn|is ambiguous",
         "dead-letters t c --field=level==error|is ambiguous",
+        "publish t x -H a=x,b=y|is ambiguous",
+        "search t --header=a=x,b=y|is ambiguous",
+        "publish t x --at=14:30|--at=14:30: must include a date",
+        "publish t x --at=1000s|--at=1000s: must include a date",
+        "publish t x --at=2099-01-01 --delay=1s|--at and --delay exclude each other",
+        "publish t x --replace|--replace needs --key",
+        "message cancel t|specify either TOPIC --key=KEY",
+        "message cancel t c --key=k|specify either TOPIC --key=KEY",
+        "replay t c|Missing required option",
         "publish t --delimiter=ab|must be a single byte",
         "channel config t c order-by=json:a,b|order-by: 'a,b' must name one field",
         "topic pause|TOPIC",

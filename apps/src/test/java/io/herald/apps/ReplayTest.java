@@ -32,7 +32,8 @@ class ReplayTest {
   /** Creates a topic with the channels c and other. */
   private static void create(String topic, int partitions) throws Exception {
     node.post(
-        "/topic/apply?topic=" + topic, "{\"channels\":\"c,other\",\"partitions\":" + partitions + "}");
+        "/topic/apply?topic=" + topic,
+        "{\"channels\":\"c,other\",\"partitions\":" + partitions + "}");
   }
 
   private static void endAll(String topic) throws Exception {
@@ -64,8 +65,7 @@ class ReplayTest {
     node.post("/mpub?topic=filtered&key=k&header.tenant=shop", String.join("\n", bodies));
     endAll("filtered");
 
-    assertThat(
-            node.herald("replay", "filtered/c", "--from=1h", "--field=bad=true", "--dry-run"))
+    assertThat(node.herald("replay", "filtered/c", "--from=1h", "--field=bad=true", "--dry-run"))
         .endsWith("would replay 20 messages to filtered/c\n");
     assertThat(ready("filtered", "c")).isEmpty();
     assertThat(node.herald("replay", "filtered", "c", "--from=beginning", "--field=bad=true"))

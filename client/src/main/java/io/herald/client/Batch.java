@@ -1,8 +1,8 @@
 package io.herald.client;
 
-import java.time.Instant;
 import io.herald.protocol.message.Timestamps;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 

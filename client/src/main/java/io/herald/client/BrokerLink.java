@@ -2,12 +2,12 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
-import java.util.ArrayList;
 import io.herald.common.text.GoDuration;
 import io.herald.common.text.Printable;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.PartitionUnavailable;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.locks.ReentrantLock;
@@ -224,7 +224,8 @@ final class BrokerLink extends Link implements Connection.Handler {
     }
     for (Batch batch : unsupported) { // nsqd would ignore the option, and report success
       String problem = " is not a Herald node, so it cannot replace or cancel messages";
-      buffer.fail(batch.messages, new BrokerRejectedException("E_BAD_OPTION " + address() + problem));
+      buffer.fail(
+          batch.messages, new BrokerRejectedException("E_BAD_OPTION " + address() + problem));
     }
     boolean takesTimestamps = open != null && open.supportsTimestamps();
     next.forEach(batch -> batch.write(out, takesHeaders, takesTimestamps));
@@ -245,7 +246,9 @@ final class BrokerLink extends Link implements Connection.Handler {
     if (batch == null || !answer.startsWith("OK")) {
       throw new IOException("unexpected response from the broker: " + Printable.of(answer));
     }
-    if (answer.endsWith(NOT_ORDERED) && !batch.last().isReminder() && pool.unordered.add(batch.queue.topic)) {
+    if (answer.endsWith(NOT_ORDERED)
+        && !batch.last().isReminder()
+        && pool.unordered.add(batch.queue.topic)) {
       LOG.warn(
           "topic {} is not ordered: messages with the same partition key may be"
               + " delivered out of order; to preserve their order, set order-by=key"

@@ -1,7 +1,7 @@
 package io.herald.client;
 
-import static io.herald.client.ClientSettings.TOUCH;
 import static io.herald.client.ClientSettings.*;
+import static io.herald.client.ClientSettings.TOUCH;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 

@@ -1,11 +1,11 @@
 package io.herald.client;
 
-import java.util.function.Predicate;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 
 /**
  * The messages that a {@link Producer} has assigned to one broker. Uses no socket and no clock.

@@ -99,7 +99,9 @@ final class Pending extends CompletableFuture<Producer.PublishResult> {
 
   /** Whether it is deferred, or cancels deferred messages. Its key may then not be about order. */
   boolean isReminder() {
-    return !publication.delay().isZero() || publication.dueAt().isPresent() || publication.replaces();
+    return !publication.delay().isZero()
+        || publication.dueAt().isPresent()
+        || publication.replaces();
   }
 
   /** Whether the two messages can be sent in one command. */

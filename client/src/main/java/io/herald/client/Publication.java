@@ -1,14 +1,14 @@
 package io.herald.client;
 
-import java.util.Optional;
-import java.time.Instant;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 
 /**
  * A message to publish, with its options.
@@ -84,7 +84,16 @@ public record Publication(
       String dedupKey,
       Map<String, String> headers,
       long timestampNanos) {
-    this(topic, body, delay, partitionKey, dedupKey, headers, timestampNanos, Optional.empty(), false);
+    this(
+        topic,
+        body,
+        delay,
+        partitionKey,
+        dedupKey,
+        headers,
+        timestampNanos,
+        Optional.empty(),
+        false);
   }
 
   /**
@@ -108,12 +117,22 @@ public record Publication(
 
   /** Delays delivery by up to one hour with nsqd, or up to 30 days with Herald. */
   public Publication after(Duration longer) {
-    return new Publication(topic, body, longer, partitionKey, dedupKey, headers, timestampNanos, dueAt, replaces);
+    return new Publication(
+        topic, body, longer, partitionKey, dedupKey, headers, timestampNanos, dueAt, replaces);
   }
 
   /** Delays delivery until this time, within the same limits as a delay. A past time means now. */
   public Publication at(Instant time) {
-    return new Publication(topic, body, delay, partitionKey, dedupKey, headers, timestampNanos, Optional.of(time), replaces);
+    return new Publication(
+        topic,
+        body,
+        delay,
+        partitionKey,
+        dedupKey,
+        headers,
+        timestampNanos,
+        Optional.of(time),
+        replaces);
   }
 
   /**
@@ -126,7 +145,8 @@ public record Publication(
 
   /** Sets the partition key, which keeps messages with the same key in order. */
   public Publication withPartitionKey(String key) {
-    return new Publication(topic, body, delay, key, dedupKey, headers, timestampNanos, dueAt, replaces);
+    return new Publication(
+        topic, body, delay, key, dedupKey, headers, timestampNanos, dueAt, replaces);
   }
 
   /**
@@ -134,7 +154,8 @@ public record Publication(
    * run publishes it again.
    */
   public Publication withDedupKey(String key) {
-    return new Publication(topic, body, delay, partitionKey, key, headers, timestampNanos, dueAt, replaces);
+    return new Publication(
+        topic, body, delay, partitionKey, key, headers, timestampNanos, dueAt, replaces);
   }
 
   /**
@@ -143,7 +164,8 @@ public record Publication(
    * stores the message. It is not sent to nsqd.
    */
   public Publication withTimestampNanos(long nanos) {
-    return new Publication(topic, body, delay, partitionKey, dedupKey, headers, nanos, dueAt, replaces);
+    return new Publication(
+        topic, body, delay, partitionKey, dedupKey, headers, nanos, dueAt, replaces);
   }
 
   /** Adds a header. Herald accepts up to 4 KiB of headers by default (--max-header-size). */
@@ -159,6 +181,7 @@ public record Publication(
     }
     Map<String, String> all = new LinkedHashMap<>(headers);
     all.putAll(more);
-    return new Publication(topic, body, delay, partitionKey, dedupKey, all, timestampNanos, dueAt, replaces);
+    return new Publication(
+        topic, body, delay, partitionKey, dedupKey, all, timestampNanos, dueAt, replaces);
   }
 }

@@ -1,11 +1,11 @@
 package io.herald.client;
 
-import java.time.ZoneId;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
+import java.time.ZoneId;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;

@@ -16,6 +16,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -99,6 +100,23 @@ class RejectedPublishTest {
       }
       client.getOutputStream().write(FrameEncoder.response("OK"));
     }
+  }
+
+  @Test
+  void nsqdGetsADelayForADueTimeAndNothingThatItWouldIgnore() throws Exception {
+    try (ServerSocket nsqd = new ServerSocket(0, 9, InetAddress.getLoopbackAddress());
+        Producer producer = Producer.to("127.0.0.1:" + nsqd.getLocalPort())) {
+      new Thread(() -> serve(nsqd, 0, command -> "")).start();
+      Publication message = Publication.of("t", "hello".getBytes(UTF_8));
+      assertThat(catchThrowable(() -> producer.publish(message.replacing("k"))))
+          .hasMessageContaining("cannot replace or cancel");
+      assertThat(catchThrowable(() -> producer.cancel("t", "k")))
+          .isInstanceOf(BrokerRejectedException.class);
+      producer.publish(message.at(Instant.now().plusSeconds(3000)));
+      assertThat(producer.stats().pendingBytes()).isZero();
+    }
+    assertThat(publishes).hasSize(1);
+    assertThat(publishes.get(0).command()).matches("DPUB t [23]\\d{6} once=\\S+");
   }
 
   /** Only this broker knows the key, unless the brokers share a store. */

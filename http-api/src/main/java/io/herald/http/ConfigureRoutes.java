@@ -5,9 +5,8 @@ import static io.herald.config.RuntimeSettings.TOPIC;
 import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.MONITOR_TOPIC;
 
-import io.herald.common.text.JsonPath;
-import io.herald.config.OrderBy;
 import io.herald.broker.Broker;
+import io.herald.broker.Schedules;
 import io.herald.broker.inspect.PreviewSettings;
 import io.herald.broker.redrive.DeadLetterPath;
 import io.herald.broker.request.BrokerException;
@@ -17,8 +16,11 @@ import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.broker.schedule.ScheduleStatus;
+import io.herald.common.text.JsonPath;
 import io.herald.config.ChannelSettings;
 import io.herald.config.EffectiveValue;
+import io.herald.config.OrderBy;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
 import io.herald.config.StoreSettings;
@@ -52,17 +54,26 @@ import java.util.stream.Stream;
  *
  * @param hasIndependentNodes whether other nodes may store their own part of a topic
  */
-record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasIndependentNodes) {
+record ConfigureRoutes(
+    Broker broker,
+    StoreSettings node,
+    BooleanSupplier hasIndependentNodes,
+    ScheduleRoutes schedules) {
   private static final String DEAD_LETTER_TOPIC = "dead-letter-topic";
   private static final String RESTORED = "Herald-Restored";
+
+  /** The channel settings whose effect depends on the topic's partitions and nodes. */
+  private static final List<String> SCOPED =
+      List.of("order-by", "order-on-failure", "max-in-flight", "rate-limit", "rate-limit-bytes");
 
   static void addTo(
       RouteTable routes,
       Function<Exchange, Broker> brokers,
       Supplier<StoreSettings> node,
-      BooleanSupplier hasIndependentNodes) {
+      BooleanSupplier hasIndependentNodes,
+      ScheduleRoutes schedules) {
     Function<Exchange, ConfigureRoutes> of =
-        it -> new ConfigureRoutes(brokers.apply(it), node.get(), hasIndependentNodes);
+        it -> new ConfigureRoutes(brokers.apply(it), node.get(), hasIndependentNodes, schedules);
     routes
         .addOwn("GET", "/topic/config", MONITOR_TOPIC, it -> of.apply(it).show(it, TOPIC))
         .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> of.apply(it).change(it, TOPIC))
@@ -120,7 +131,9 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     if (change.values().isEmpty()) {
       throw HttpError.invalid("no setting given; add NAME=VALUE");
     }
-    rejectMistakes(exchange, change.values(), "");
+    if (channel.isPresent()) {
+      checkChannel(exchange, change.values(), "");
+    }
     DiscardPolicy policy = exchange.query().discardPolicy();
     Map<ChannelName, Map<String, String>> ofChannel =
         channel.map(name -> Map.of(name, change.values())).orElse(Map.of());
@@ -140,7 +153,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
         .thenCompose(
             done ->
                 BrokerException.afterStoring(
-                    show(topic, change.channel(), isAboutOrder(change.values()))));
+                    show(topic, change.channel(), isScoped(change.values()))));
   }
 
   /** Applies the policy to a change, and returns what the change would discard at once. */
@@ -158,8 +171,8 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
             });
   }
 
-  private static boolean isAboutOrder(Map<String, String> values) {
-    return values.containsKey("order-by") || values.containsKey("order-on-failure");
+  private static boolean isScoped(Map<String, String> values) {
+    return SCOPED.stream().anyMatch(values::containsKey);
   }
 
   private List<String> warnings(ConfigShown shown, Map<String, String> channel) {
@@ -182,22 +195,29 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
             });
   }
 
-  private static DeclarationBody read(Exchange exchange, byte[] body) {
+  private DeclarationBody read(Exchange exchange, byte[] body) {
     DeclarationBody wanted = DeclarationBody.read(body);
     wanted
         .channels()
-        .forEach((name, values) -> rejectMistakes(exchange, values, "channels." + name + ": "));
+        .forEach((name, values) -> checkChannel(exchange, values, "channels." + name + ": "));
+    schedules.check(exchange, wanted.schedules().byName());
     return wanted;
+  }
+
+  private static void checkChannel(Exchange exchange, Map<String, String> values, String where) {
+    if (values.isEmpty()) {
+      return;
+    } else if (exchange.request().getHeader(RESTORED).isEmpty()) {
+      rejectMistakes(values, where);
+    }
+    exchange.requireFormat(ChannelSettings.formatFor(values), "these channel settings");
   }
 
   /**
    * Rejects channel settings that are valid, but do not mean what their author expects. A backup
    * may have them, and must be restored as it is.
    */
-  private static void rejectMistakes(Exchange exchange, Map<String, String> values, String where) {
-    if (exchange.request().getHeader(RESTORED).isPresent()) {
-      return;
-    }
+  private static void rejectMistakes(Map<String, String> values, String where) {
     if ("-".equals(values.get(DEAD_LETTER_TOPIC))) { // tables show an unset value like this
       throw HttpError.invalid(
           where + "dead-letter-topic: - is not allowed; to unset a setting, give an empty value");
@@ -222,13 +242,49 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
         .thenCompose(done -> ifExists(topic))
         .thenCompose(
             before ->
-                check(topic, wanted.preview(before), policy)
-                    .thenCompose(
-                        warning ->
-                            policy == DiscardPolicy.DRY_RUN
-                                ? CompletableFuture.completedStage(
-                                    new Declared(topic, wanted.dryRun(before), List.of(), warning))
-                                : apply(topic, wanted, partitions, before)));
+                applySettings(topic, wanted, partitions, before, policy)
+                    .thenCompose(done -> applySchedules(done, wanted, before, policy)));
+  }
+
+  private CompletionStage<Declared> applySettings(
+      TopicName topic,
+      DeclarationBody wanted,
+      int partitions,
+      Optional<ConfigShown> before,
+      DiscardPolicy policy) {
+    if (policy == DiscardPolicy.DRY_RUN) {
+      wanted.check(before);
+    } else if (before.isEmpty()) { // a rejection must not leave an empty topic behind
+      wanted.checkEachChannel();
+    }
+    return check(topic, wanted.preview(before), policy)
+        .thenCompose(
+            warning ->
+                policy == DiscardPolicy.DRY_RUN
+                    ? CompletableFuture.completedStage(
+                        new Declared(topic, wanted.dryRun(before), List.of(), warning))
+                    : apply(topic, wanted, partitions, before));
+  }
+
+  /** Runs last, so that the first occurrence finds all channels and partitions. */
+  private CompletionStage<Declared> applySchedules(
+      Declared sofar, DeclarationBody wanted, Optional<ConfigShown> before, DiscardPolicy policy) {
+    if (wanted.schedules().byName().isEmpty()) {
+      return CompletableFuture.completedStage(sofar);
+    }
+    TopicName topic = sofar.topic();
+    Schedules stored = new Schedules(broker);
+    CompletionStage<List<ScheduleStatus>> existing =
+        before.isEmpty() ? CompletableFuture.completedStage(List.of()) : stored.list(topic);
+    CompletionStage<Declared> declared =
+        existing
+            .thenApply(wanted.schedules()::changes)
+            .thenApply(more -> sofar.plus(new Declared(topic, more, List.of(), Optional.empty())));
+    return policy == DiscardPolicy.DRY_RUN
+        ? declared
+        : BrokerException.afterStoring(
+            declared.thenCompose(
+                all -> stored.set(topic, wanted.schedules().byName()).thenApply(done -> all)));
   }
 
   private CompletionStage<Declared> apply(
@@ -242,7 +298,7 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
 
   /** The topic checks this too, but by then a new topic would have too many partitions. */
   private static int initialPartitions(DeclarationBody wanted) {
-    if (wanted.channels().values().stream().noneMatch(ConfigureRoutes::isAboutOrder)) {
+    if (wanted.channels().values().stream().noneMatch(ConfigureRoutes::isScoped)) {
       return wanted.partitions(); // converting thousands of channels would block the HTTP thread
     }
     DeclareTopic request = wanted.request();
@@ -250,11 +306,11 @@ record ConfigureRoutes(Broker broker, StoreSettings node, BooleanSupplier hasInd
     return OrderingRules.needsOnePartition(request.channels()) ? 1 : wanted.partitions();
   }
 
-  /** Adds the limits of the ordering that the declaration specifies. */
+  /** Adds the scope of the ordering and the limits that the declaration specifies. */
   private CompletionStage<Declared> withWarnings(Declared declared, DeclarationBody wanted) {
     List<ChannelName> ordered =
         wanted.channels().keySet().stream()
-            .filter(channel -> isAboutOrder(wanted.channels().get(channel)))
+            .filter(channel -> isScoped(wanted.channels().get(channel)))
             .toList();
     if (ordered.isEmpty() && !wanted.isOrdered()) {
       return CompletableFuture.completedFuture(declared);

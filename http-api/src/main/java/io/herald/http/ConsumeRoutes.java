@@ -1,11 +1,10 @@
 package io.herald.http;
 
-import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_DEFAULT;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_ABSENT;
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_DEFAULT;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static io.herald.http.route.Access.CONSUME;
 
-import java.util.Comparator;
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
@@ -46,6 +45,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -371,8 +371,7 @@ record ConsumeRoutes(Broker broker) {
             .map(
                 answered ->
                     answered
-                        .thenApply(
-                            all -> all.as(Settled.class).values().iterator().next())
+                        .thenApply(all -> all.as(Settled.class).values().iterator().next())
                         .toCompletableFuture())
             .toList();
     return CompletableFuture.allOf(answers.toArray(CompletableFuture[]::new))

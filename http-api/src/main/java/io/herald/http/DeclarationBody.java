@@ -6,12 +6,20 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import io.herald.broker.inspect.PreviewSettings;
+import io.herald.broker.request.DeliveryRules;
+import io.herald.broker.request.Reconfiguration.AdoptChannels;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig.ConfigShown;
+import io.herald.config.ChannelSettings;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.SettingException;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
+import io.herald.persistence.topic.SettingValues;
+import io.herald.persistence.topic.TopicConfig;
+import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicSpec;
+import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -199,13 +207,49 @@ record DeclarationBody(
     return DeclareTopic.of(partitions, settings, channels);
   }
 
-  /** The query for the messages that this declaration would discard; a new topic has none. */
-  PreviewSettings preview(Optional<ConfigShown> topic) {
+  /** Applies the topic's rules without changing it, and throws what the topic would. */
+  void check(Optional<ConfigShown> topic) {
+    if (isOrdered && topic.filter(now -> !now.hasOrderedTopic()).isPresent()) {
+      throw new HttpError(409, "TOPIC_NOT_ORDERED");
+    }
+    TopicSpec spec =
+        topic.map(ConfigShown::spec).orElse(new TopicSpec(Math.max(1, partitions), isOrdered));
+    List<TopicEvent> events = new ArrayList<>(List.of(new TopicEvent.TopicCreated(0, spec)));
+    TopicConfig config = topic.map(ConfigShown::config).orElse(TopicConfig.NONE);
+    events.add(new TopicEvent.TopicConfigured(config.topic()));
+    config
+        .channels()
+        .forEach(
+            (channel, values) -> {
+              if (!channel.isEphemeral()) {
+                events.add(new TopicEvent.ChannelCreated(channel));
+                events.add(new TopicEvent.ChannelConfigured(channel, values));
+              }
+            });
+    TopicState now = AdoptChannels.after(TopicState.NONE, events);
+    var unused = DeclareTopic.of(partitions, settings, configured()).events(now);
+  }
+
+  /** The part of {@link #check} for a new topic that takes little time even for many channels. */
+  void checkEachChannel() {
+    configured()
+        .forEach(
+            (channel, values) ->
+                DeliveryRules.check(
+                    channel, ChannelSettings.of(SettingValues.NONE.with(values).byName())));
+  }
+
+  private Map<ChannelName, Map<String, String>> configured() {
     Map<ChannelName, Map<String, String>> configured = new TreeMap<>(channels);
     configured.values().removeIf(Map::isEmpty);
+    return configured;
+  }
+
+  /** The query for the messages that this declaration would discard; a new topic has none. */
+  PreviewSettings preview(Optional<ConfigShown> topic) {
     return topic.isEmpty()
         ? new PreviewSettings(Map.of(), Map.of())
-        : new PreviewSettings(settings, configured);
+        : new PreviewSettings(settings, configured());
   }
 
   /** Like {@link #changes}, with the partitions that would be added. */

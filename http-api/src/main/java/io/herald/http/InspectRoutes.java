@@ -568,7 +568,8 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     }
     if (!field.isEmpty()) {
       try {
-        var unused = JsonPath.parse(field);
+        JsonPath path = JsonPath.parse(field);
+        field = field.startsWith("/") ? path.pointer() : field; // with only the standard escapes
       } catch (IllegalArgumentException e) {
         throw HttpError.invalid("field: " + e.getMessage());
       }

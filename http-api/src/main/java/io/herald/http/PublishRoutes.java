@@ -3,8 +3,6 @@ package io.herald.http;
 import static io.herald.protocol.command.PublishParameters.SKIP_OVERSIZED;
 import static java.util.Comparator.comparingLong;
 
-import io.herald.cluster.runtime.NodeClock;
-import io.herald.protocol.message.DedupKey;
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpResponse;
@@ -18,6 +16,7 @@ import io.herald.broker.request.PartitionRequest.ShowExpansion;
 import io.herald.broker.request.Published;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.BrokerSettings;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -30,6 +29,7 @@ import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.EventMessage;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageId;
@@ -181,7 +181,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     }
 
     boolean replaces() {
-      return metadata.MARKER;
+      return !metadata.marks().isEmpty();
     }
 
     Options with(String otherKey, PublishMetadata otherMetadata, String otherHeaders) {
@@ -212,8 +212,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private Options options(Exchange exchange) {
     long deferMillis = deferMillis(exchange.query());
     try {
-      PublishParameters parameters =
-PublishParameters.ofQuery(rawQuery(exchange));
+      PublishParameters parameters = PublishParameters.ofQuery(rawQuery(exchange));
       String json = headers(exchange, parameters);
       parameters.check(
           exchange.query().find("defer").isPresent(),

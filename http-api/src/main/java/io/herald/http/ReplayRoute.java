@@ -48,6 +48,7 @@ final class ReplayRoute {
     if (!DedupKey.isValid(once)) {
       throw HttpError.invalid("once: must be " + DedupKey.RULE);
     }
+    int limit = (int) query.number("limit", 1, Replay.LIMIT_MAX, LIMIT_DEFAULT);
     return new Replay.Request(
         exchange.topic(),
         exchange.channel(),
@@ -55,7 +56,7 @@ final class ReplayRoute {
         SeekParameter.parse("from", query.find("from").orElse("")),
         SeekParameter.rangeEndNanos(query),
         InspectRoutes.filter(query),
-        (int) query.number("limit", 1, Replay.LIMIT_MAX, LIMIT_DEFAULT),
+        limit,
         once,
         query.isTrue("dry_run"));
   }

@@ -110,8 +110,6 @@ record ScheduleRoutes(
       return;
     } else if (exchange.topic().isEphemeral()) {
       throw HttpError.invalid("topic: ephemeral topics have no schedules");
-    } else if (isForThisNode && exchange.query().isTrue("cluster")) {
-      throw HttpError.invalid("this_node: cannot be combined with cluster=true");
     } else if (!isForThisNode && hasIndependentNodes.getAsBoolean()) {
       throw new HttpError(
           409,

@@ -1,12 +1,12 @@
 package io.herald.http;
 
-import java.time.Instant;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.text.TimeText;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.protocol.message.MessageId;
+import java.time.Instant;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
 import java.util.Optional;
@@ -81,7 +81,8 @@ final class SeekParameter {
   static long rangeEndNanos(QueryParameters query) {
     return query
         .find("to")
-        .map(text -> SeekTarget.rangeEnd(Instant.ofEpochSecond(0, moment("to", text).nanos()), text))
+        .map(
+            text -> SeekTarget.rangeEnd(Instant.ofEpochSecond(0, moment("to", text).nanos()), text))
         .map(end -> SeekTarget.time(end).nanos())
         .orElse(Long.MAX_VALUE);
   }

@@ -95,8 +95,8 @@ final class ConfigTable {
   }
 
   /**
-   * Throws IllegalArgumentException for an ordering key such as {@code json:tenant,id}, so that
-   * the error precedes any change and can name its line.
+   * Throws IllegalArgumentException for an ordering key such as {@code json:tenant,id}, so that the
+   * error precedes any change and can name its line.
    */
   static void checkPath(String setting, String value) {
     if (setting.matches("order[-_]by") && value.matches("json:.+")) {

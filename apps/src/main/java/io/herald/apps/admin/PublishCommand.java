@@ -3,9 +3,6 @@ package io.herald.apps.admin;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.util.regex.Pattern;
-import java.time.Instant;
-import java.util.Arrays;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import io.herald.apps.api.HttpOptions;
 import io.herald.apps.api.NodeClient;
@@ -13,6 +10,7 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
+import io.herald.common.text.SingleValue;
 import io.herald.common.text.TextFile;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
@@ -23,11 +21,14 @@ import java.io.InputStream;
 import java.io.PrintStream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.regex.Pattern;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -55,7 +56,7 @@ public final class PublishCommand implements Callable<Integer> {
   private static final int ATOMIC_BYTES_MAX = 5 << 20;
 
   private static final Pattern YEAR_OR_UNIX_TIME =
-      Pattern.compile("(?s).*(?<![\\d+.])\\d{4,}(?![\\da-z]).*");
+      Pattern.compile("(?s).*(?<![\\d+.-])\\d{4,}(?![\\da-z]).*");
 
   private final InputStream in;
   private final PrintStream out;
@@ -152,7 +153,8 @@ public final class PublishCommand implements Callable<Integer> {
   @Override
   public Integer call() throws NodeException {
     node.require(!"".equals(message.once), "the idempotency key must not be empty");
-    node.require(message.at == null || message.delay == null, "--at and --delay exclude each other");
+    node.require(
+        message.at == null || message.delay == null, "--at and --delay exclude each other");
     node.require(!message.replaces || message.key != null, "--replace needs --key");
     RequestTarget target = target(body == null ? "/mpub?binary=true" : "/pub");
     try {
@@ -185,7 +187,12 @@ public final class PublishCommand implements Callable<Integer> {
             .with("replace", message.replaces ? true : null)
             .with("defer", message.delay == null ? null : Long.valueOf(message.delay.toMillis()));
     for (Map.Entry<String, String> header : message.headers.entrySet()) {
-      target = target.with("header." + header.getKey(), header.getValue());
+      try {
+        String value = SingleValue.parse(header.getKey(), header.getValue());
+        target = target.with("header." + header.getKey(), value);
+      } catch (IllegalArgumentException ambiguous) {
+        node.require(false, "--header: " + ambiguous.getMessage());
+      }
     }
     return target;
   }
@@ -229,7 +236,8 @@ public final class PublishCommand implements Callable<Integer> {
       linesBytes += Integer.BYTES + bytes.length;
       node.require(
           !message.isAtomic() || linesBytes + Integer.BYTES <= ATOMIC_BYTES_MAX,
-          (message.replaces ? "--replace" : "an idempotency key") + " covers at most 5 MiB of lines; nothing was published");
+          (message.replaces ? "--replace" : "an idempotency key")
+              + " covers at most 5 MiB of lines; nothing was published");
     }
   }
 

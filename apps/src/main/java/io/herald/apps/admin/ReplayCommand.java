@@ -1,6 +1,5 @@
 package io.herald.apps.admin;
 
-import io.herald.common.retry.Retries;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
@@ -8,6 +7,7 @@ import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SelectForReplay.Omitted;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.retry.Retries;
 import io.herald.common.text.TimeText;
 import io.herald.http.response.Replayed;
 import java.io.PrintStream;
@@ -126,8 +126,7 @@ public final class ReplayCommand implements Callable<Integer> {
   }
 
   /** Replays a node's messages; {@code left} is it and those that follow, if there are several. */
-  private void replay(RequestTarget target, List<String> left)
-      throws NodeException {
+  private void replay(RequestTarget target, List<String> left) throws NodeException {
     Optional<String> next = Optional.ofNullable(resume);
     do {
       long wanted = Math.min(PAGE_MAX, limit - selected());

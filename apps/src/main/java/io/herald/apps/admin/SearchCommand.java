@@ -1,12 +1,12 @@
 package io.herald.apps.admin;
 
-import io.herald.broker.seek.SeekTarget;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.request.PartitionResults.Row;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.common.text.TimeText;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.Found;

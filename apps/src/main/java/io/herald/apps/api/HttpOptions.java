@@ -1,7 +1,7 @@
 package io.herald.apps.api;
 
-import io.herald.broker.seek.SeekTarget;
 import io.herald.apps.text.Human;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.tls.KeyMaterial;
 import io.herald.broker.tls.TlsFileException;
 import io.herald.client.Reloaded;

@@ -61,6 +61,8 @@ class DeclarationFileTest {
         "{1: {}, '1': {}}      | line 1: found duplicate key 1",
         "a:\u00a0{ttl: 1h, b: c} | line 1 has a no-break space",
         "a: {order-by: 'json:a,b'} | line 1: 'a,b' must name one field",
+        "cron: */5 * * * *     | put the cron expression in quotes",
+        "cron: @daily          | put the cron expression in quotes",
         "a: {<<: b}            | line 1: << must be followed by a map",
         "a: &a {<<: *a}        | an alias contains itself",
         "''                    | must be a map of topic names"

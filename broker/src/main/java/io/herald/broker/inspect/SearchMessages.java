@@ -100,11 +100,10 @@ public record SearchMessages(
     long tail = access.tail();
     PartitionHistory history = access.history().withCompacted();
     return isNewestFirst
-            ? start(access, history, from)
-                .thenCompose(
-                    start -> new BackwardSearch(this, history, cancellation, start).run(tail))
-            : scan(access, history, from, cancellation, start -> new HistorySearch(this, start))
-                .thenApply(search -> search.found(tail));
+        ? start(access, history, from)
+            .thenCompose(start -> new BackwardSearch(this, history, cancellation, start).run(tail))
+        : scan(access, history, from, cancellation, start -> new HistorySearch(this, start))
+            .thenApply(search -> search.found(tail));
   }
 
   /**

@@ -209,7 +209,9 @@ public final class ChannelSeek {
   public CompletionStage<SeekTarget> rangeStart(
       TopicName topic, SeekTarget from, int partition, long toNanos) {
     CompletionStage<SeekTarget> checked =
-        from.isOffset() ? find(topic, from, partition).thenApply(found -> from) : dated(topic, from);
+        from.isOffset()
+            ? find(topic, from, partition).thenApply(found -> from)
+            : dated(topic, from);
     return checked.thenApply(start -> start.notAfter(toNanos));
   }
 

@@ -1,11 +1,11 @@
 package io.herald.broker.seek;
 
-import java.util.regex.Pattern;
-import java.time.temporal.ChronoUnit;
 import io.herald.broker.request.BrokerException;
 import io.herald.common.text.TimeText;
 import io.herald.protocol.message.MessageId;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.regex.Pattern;
 
 /**
  * The position in the log that a channel seeks to. Values that the kind does not use are 0.
@@ -104,13 +104,17 @@ public record SeekTarget(Kind kind, long value, long nanos, int partition) {
    * whole seconds includes that second, because users copy it from a message that they want.
    */
   public static Instant rangeEnd(Instant time, String text) {
-    boolean isWholeSecond = time.getNano() == 0 && !FINER_THAN_SECONDS.matcher(text).find();
+    boolean isWholeSecond = hasNoFraction(time) && !FINER_THAN_SECONDS.matcher(text).find();
     return isWholeSecond ? time.plusSeconds(1).minusNanos(1) : time;
   }
 
   /** A time in the form that {@link #rangeEnd} leaves unchanged. */
   public static String exactly(Instant time) {
-    return time.getNano() == 0 ? time.toString().replace("Z", ".000Z") : time.toString();
+    return hasNoFraction(time) ? time.toString().replace("Z", ".000Z") : time.toString();
+  }
+
+  private static boolean hasNoFraction(Instant time) {
+    return time.equals(time.truncatedTo(ChronoUnit.SECONDS));
   }
 
   /**

@@ -1,7 +1,5 @@
 package io.herald.http.response;
 
-import io.herald.broker.seek.SeekTarget;
-import java.time.Instant;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
@@ -15,6 +13,7 @@ import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.cfg.EnumFeature;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.broker.inspect.DescribePartition.Age;
+import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.wire.Shapes;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.text.UntrustedJson;
@@ -23,6 +22,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 
 /**
  * Reads and writes JSON. A record component {@code isInFlight} becomes the field {@code in_flight}.

@@ -97,7 +97,7 @@ both:
         dry_run?: boolean=false Only report what would happen.
         confirm?: boolean=false Proceed even if this discards unfinished messages.
     headers: &restored
-      Herald-Restored?: enum(true) Set by `herald restore`, to keep stored values that are otherwise rejected as likely mistakes, such as `dead-letter-topic=-`.
+      Herald-Restored?: string Set by `herald restore`, to keep stored values that are otherwise rejected as likely mistakes, such as `dead-letter-topic=-`.
     body: {application/json: TopicDeclaration At most 64 KiB.}
     returns: AppliedTopic
     errors: {409: TOPIC_NOT_ORDERED CONFIRMATION_REQUIRED THIS_NODE_REQUIRED, 413: BODY_TOO_BIG}
