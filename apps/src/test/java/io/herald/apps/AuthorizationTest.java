@@ -13,7 +13,9 @@ import io.herald.config.Endpoint;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
 import io.herald.config.SettingException;
+import io.herald.http.response.HeraldJson;
 import io.herald.http.route.AuditLog;
+import io.herald.http.route.RecentAudit;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
@@ -224,7 +226,7 @@ class AuthorizationTest {
     expect(200, "root", "nsqd POST /topic/delete?topic=doomed&cluster=true");
 
     assertThat(changes()).contains("POST /topic/delete?topic=doomed");
-    assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+    assertThat(audited())
         .filteredOn(entry -> entry.topic().equals("doomed") && entry.query().startsWith("node="))
         .singleElement()
         .satisfies(entry -> assertThat(entry.who() + " " + entry.result()).isEqualTo("root 200"));
@@ -327,7 +329,7 @@ class AuthorizationTest {
     expect(200, "team", "nsqd POST /channel/redrive?topic=shop1&channel=c");
 
     declare("root", "shop1", "\"dead-letter-topic\":\"all.dead\"");
-    assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+    assertThat(audited())
         .anyMatch(entry -> entry.value().equals("channel c: dead-letter-topic=all.dead"));
     expect(403, "team", "nsqd POST /channel/redrive?topic=shop1&channel=c");
     expect(403, "team", "nsqd GET /channel/peek?topic=shop1&channel=c&state=dead");
@@ -612,6 +614,11 @@ class AuthorizationTest {
 
   private static JsonNode json(String target) throws Exception {
     return new ObjectMapper().readTree(send("root", "nsqd GET " + target).body());
+  }
+
+  private static List<RecentAudit.Entry> audited() throws Exception {
+    String json = expect(200, "root", "nsqd GET /audit");
+    return HeraldJson.MAPPER.readValue(json, RecentAudit.Content.class).changes();
   }
 
   private static String expect(int status, String caller, String request) throws Exception {

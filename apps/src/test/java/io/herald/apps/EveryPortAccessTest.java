@@ -11,7 +11,8 @@ import io.herald.broker.auth.CallerLine;
 import io.herald.broker.auth.Role;
 import io.herald.config.Endpoint;
 import io.herald.config.SettingsLoader;
-import io.herald.http.route.AuditLog;
+import io.herald.http.response.HeraldJson;
+import io.herald.http.route.RecentAudit;
 import io.herald.node.Node;
 import io.herald.node.RunningNode;
 import io.herald.testkit.Await;
@@ -147,6 +148,8 @@ class EveryPortAccessTest {
       GET /view/publishers?topic=web | read
       GET /view/config?topic=web | monitor
       GET /view/undo?topic=web&action=empty | monitor
+      GET /view/exists?topic=web | monitor
+      GET /view/schedules?topic=web | read
       GET /view/nodes | monitor*
       GET /view/node?node=NODE | monitor*
       GET /view/connections | monitor*
@@ -257,12 +260,21 @@ class EveryPortAccessTest {
       }
     }
     assertThat(mismatches).isEmpty();
-    assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+    assertThat(audited())
         .filteredOn(entry -> entry.topic().equals("tcp") && entry.what().startsWith("TCP "))
         .filteredOn(entry -> entry.result() == 200)
         .extracting(entry -> entry.who() + " " + entry.what())
         .containsOnly(
             "admin TCP SUB_ADVANCED", "admin TCP SUB_ORDERED", "admin TCP INTERNAL_CREATE_TOPIC");
+  }
+
+  private static List<RecentAudit.Entry> audited() throws IOException {
+    List<RecentAudit.Entry> entries = new ArrayList<>();
+    for (RunningNode node : NODES) {
+      String json = send(node.http(), "read", "GET /audit").body();
+      entries.addAll(HeraldJson.MAPPER.readValue(json, RecentAudit.Content.class).changes());
+    }
+    return entries;
   }
 
   private static String overTcp(RunningNode node, String caller, byte[] command)
@@ -583,7 +595,7 @@ class EveryPortAccessTest {
       assertThatThrownBy(own::reply).isInstanceOfAny(EOFException.class, SocketException.class);
       hidden.pub("mine", "still open");
       shared.pub("mine", "still open");
-      assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
+      assertThat(audited())
           .anyMatch(entry -> entry.who().equals(FOREIGN) && entry.toString().contains("team-own"));
     }
   }

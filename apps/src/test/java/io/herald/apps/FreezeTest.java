@@ -58,6 +58,7 @@ class FreezeTest {
       var command = CompletableFuture.supplyAsync(() -> node.herald("cluster", "freeze"));
       assertThat(node.post(503, "/cluster/freeze").toString())
           .contains("FREEZE_PENDING", "channel t/c has 3 messages in flight");
+      assertThat(node.get("/audit").at("/changes/0/value").asText()).isEqualTo("pending");
       node.publish(503, "t", "late");
       node.post("/channel/finish" + CHANNEL, receipt);
       consumer.fin(finished.id());
@@ -88,6 +89,7 @@ class FreezeTest {
     node.herald("cluster", "freeze");
     node.restart();
     assertThat(directory.resolve("data").toFile().list()).isSubsetOf(DataDirectory.NAMES);
+    assertThat(node.get("/audit").findValuesAsText("what")).contains("POST /cluster/freeze");
     assertThat(node.get(503, "/ready").toString()).contains(REJECTION);
     assertThat(node.herald(List.of(4), "status")).contains("The site is frozen.");
     assertThat(node.text("/metrics"))

@@ -142,7 +142,19 @@ class IncompleteResultsTest {
     awaitComplete(ALL);
     Await.until("all is well", () -> herald("cluster status"), result -> result.status() == 0);
 
+    String pause = "http://" + http.get(2) + "/topic/unpause?topic=orders";
+    client.send(
+        HttpRequest.newBuilder(URI.create(pause)).POST(HttpRequest.BodyPublishers.noBody()).build(),
+        HttpResponse.BodyHandlers.discarding());
     stop(2);
+    Await.until(
+        "the stopped node's last change is listed",
+        () -> get("/view/audit").out(),
+        text -> text.contains("unpause"));
+    Await.until(
+        "the stopped node is found",
+        () -> get("/view/find?q=n2").out(),
+        text -> text.contains("n2 at " + http.get(2)));
     awaitComplete(QUERIES);
     awaitGaps(OF_EVERY_NODE);
     assertThat(herald("cluster status").status()).isEqualTo(4);

@@ -9,8 +9,10 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
@@ -34,7 +36,15 @@ final class AuditTrail {
    */
   private static final Duration TWICE = Duration.ofSeconds(1);
 
+  /** A command repeats a pending request within this time, until the change is complete. */
+  private static final Duration REPEATED = Duration.ofMinutes(1);
+
   private static final int NOT_FOUND = 404;
+  private static final int NOT_AVAILABLE = 503;
+  private static final Pattern PREVIEWED =
+      Pattern.compile(
+          "POST /(channel/(create|seek|setoffset|redrive|replay|config)"
+              + "|topic/(skip-lost|config|apply))");
   private static final Pattern MILLIS = Pattern.compile("timestamp:([0-9]{13})\\b");
 
   /** The action of an endpoint in words; {@code %s} in the object is a topic or channel. */
@@ -62,7 +72,15 @@ final class AuditTrail {
           Map.entry("log_level", new Verb("set", "set", "the log level")),
           Map.entry("recover", new Verb("recover", "recovered", "Raft groups without a quorum")),
           Map.entry("remove", new Verb("remove", "removed", "a node from the cluster")),
-          Map.entry("drain", new Verb("stop", "stopped", "a node")));
+          Map.entry("drain", new Verb("stop", "stopped", "a node")),
+          Map.entry("freeze", new Verb("freeze", "froze", "the site")),
+          Map.entry("unfreeze", new Verb("unfreeze", "unfroze", "the site")),
+          Map.entry("replay", new Verb("replay", "replayed", "messages to %s")),
+          Map.entry("schedule", new Verb("set", "set", "a schedule of %s")),
+          Map.entry("schedule/delete", new Verb("delete", "deleted", "a schedule of %s")),
+          Map.entry("schedule/run", new Verb("run", "ran", "a schedule of %s")),
+          Map.entry("message/cancel", new Verb("cancel", "canceled", "deferred messages in %s")),
+          Map.entry("removal/cancel", new Verb("cancel", "canceled", "the removal of a node")));
 
   private AuditTrail() {}
 
@@ -96,15 +114,28 @@ final class AuditTrail {
           return query.length() < AuditLog.TEXT_LENGTH_MAX // otherwise execute may be cut off
               && !QueryParameters.parse(query).isTrue("execute");
         }
-        return what.matches("POST /(channel/(create|seek|setoffset|redrive)|topic/skip-lost)")
-            && QueryParameters.parse(query).isTrue("dry_run");
+        return PREVIEWED.matcher(what).matches() && QueryParameters.parse(query).isTrue("dry_run");
       } catch (HttpError malformed) {
         return false;
       }
     }
 
     private boolean isDone() {
-      return result < 400;
+      return result < 400 || isPending();
+    }
+
+    private boolean isPending() {
+      return result == NOT_AVAILABLE && what.endsWith("freeze") && value.equals(AuditLog.PENDING);
+    }
+
+    /** Whether the request timed out or failed after the change may have been made. */
+    private boolean isUnknown() {
+      return result >= 500 && result != NOT_AVAILABLE;
+    }
+
+    /** The same for all copies of an entry. A node's address can change when it restarts. */
+    private Entry withoutNode() {
+      return new Entry(at, who, what, topic, channel, query, value, from, result, "");
     }
   }
 
@@ -118,6 +149,7 @@ final class AuditTrail {
   /**
    * Lists the actions, newest first.
    *
+   * @param entries may have several copies of an entry, of which the first one counts
    * @param isEverywhere whether all nodes share the topics, regardless of which node made the
    *     change
    */
@@ -128,8 +160,9 @@ final class AuditTrail {
       UnaryOperator<String> name) {
     List<List<Entry>> actions = new ArrayList<>();
     Map<List<String>, List<Entry>> latest = new HashMap<>(); // by caller and subject
+    Set<Entry> seen = new HashSet<>();
     entries.stream()
-        .filter(entry -> !entry.isPreview())
+        .filter(entry -> seen.add(entry.withoutNode()) && !entry.isPreview())
         .sorted(Comparator.comparing(Entry::at).reversed())
         .forEach(
             entry -> {
@@ -149,6 +182,10 @@ final class AuditTrail {
   }
 
   private static boolean belongs(Entry entry, List<Entry> action) {
+    Entry next = action.get(action.size() - 1);
+    if (entry.isPending() && next.isDone() && entry.what().equals(next.what())) {
+      return entry.isSoonAfter(next.at(), REPEATED);
+    }
     return entry.isSameAs(action.get(0))
         && entry.isSoonAfter(action.get(0).at(), TOGETHER)
         && action.stream()
@@ -163,11 +200,14 @@ final class AuditTrail {
       UnaryOperator<String> name) {
     Entry first = action.get(action.size() - 1); // the console sends to its own node first
     List<String> done = places(action.stream().filter(Entry::isDone), name);
+    List<String> unknown = places(action.stream().filter(Entry::isUnknown), name);
     Map<String, Integer> rejected = new TreeMap<>();
     action.stream()
-        .filter(entry -> !entry.isDone() && (done.isEmpty() || entry.result() != NOT_FOUND))
+        .filter(entry -> !entry.isDone() && !entry.isUnknown())
+        .filter(entry -> done.isEmpty() || entry.result() != NOT_FOUND)
         .forEach(entry -> rejected.put(name.apply(entry.node()), entry.result()));
-    boolean isClusterWide = nodes.size() < 2 || (isEverywhere && !first.topic().isEmpty());
+    boolean isClusterWide = (nodes.size() < 2 && nodes.contains(first.node()))
+            || (isEverywhere && (!first.topic().isEmpty() || first.what().endsWith("freeze")));
     String failed =
         rejected.entrySet().stream()
             .map(each -> "%s: %d".formatted(each.getKey(), each.getValue()))
@@ -175,15 +215,17 @@ final class AuditTrail {
     return new Action(
         first.at(),
         (first.who().isEmpty() ? "an anonymous user" : first.who())
-            + sentence(first, !done.isEmpty())
-            + (isClusterWide || done.isEmpty() ? "" : where(done, nodes.size()))
+            + sentence(first.isPending() ? action.get(0) : first, !done.isEmpty())
+            + (isClusterWide || done.isEmpty() ? "" : where(done, nodes.stream().map(name).toList()))
+            + (unknown.isEmpty() ? "" : "; outcome unknown on " + String.join(", ", unknown))
             + (rejected.isEmpty() ? "" : failed),
         first.from(),
         !rejected.isEmpty());
   }
 
-  private static String where(List<String> done, int nodeCount) {
-    if (done.size() != nodeCount) {
+  private static String where(List<String> done, List<String> nodes) {
+    int nodeCount = done.size();
+    if (!Set.copyOf(done).equals(Set.copyOf(nodes))) {
       return " on " + String.join(", ", done);
     }
     return nodeCount == 2 ? " on both nodes" : " on all %d nodes".formatted(nodeCount);
@@ -197,7 +239,7 @@ final class AuditTrail {
     String path = entry.what();
     String of = entry.channel().isEmpty() ? entry.topic() : entry.topic() + "/" + entry.channel();
     boolean isChange = !path.startsWith("GET ");
-    Verb verb = isChange ? VERBS.get(path.substring(path.lastIndexOf('/') + 1)) : null;
+    Verb verb = isChange ? verb(path) : null;
     if (verb == null) {
       verb = new Verb("call", "called", path + (of.isEmpty() ? "" : " for " + of));
     }
@@ -210,10 +252,20 @@ final class AuditTrail {
         MILLIS
             .matcher(details)
             .replaceAll(found -> Instant.ofEpochMilli(Long.parseLong(found.group(1))).toString());
+    if (entry.isPending()) {
+      return " began to " + verb.present() + " " + verb.object();
+    }
     return (isDone ? " " + verb.past() : " tried to " + verb.present())
         + " "
         + verb.object().replace("%s", of)
         + (readable.isEmpty() ? "" : " (" + readable + ")");
+  }
+
+  /** The verb for the last two segments of a path, or else for the last; null if there is none. */
+  private static Verb verb(String path) {
+    int last = path.lastIndexOf('/');
+    String lastTwo = path.substring(path.lastIndexOf('/', last - 1) + 1);
+    return VERBS.getOrDefault(lastTwo, VERBS.get(path.substring(last + 1)));
   }
 
   private static String decoded(String text) {

@@ -20,6 +20,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.function.ToDoubleFunction;
 
@@ -35,7 +36,11 @@ record ClusterCounters(
     List<NodeRow> nodes,
     List<Problem> problems) {
 
-  /** A node; counters are sums over its topics. */
+  /**
+   * A node; counters are sums over its topics.
+   *
+   * @param connections those of publishers and consumers; negative if unknown
+   */
   record NodeRow(
       String node,
       boolean isSelf,
@@ -71,7 +76,7 @@ record ClusterCounters(
           nodeCounters.startTime(),
           topics.size(),
           topics.stream().mapToLong(TopicSum::waiting).sum(),
-          nodeCounters.connections().open(),
+          Objects.requireNonNullElse(nodeCounters.connections().clients(), -1L),
           nodeCounters.disk(),
           isLimited && !nodeCounters.archiveError().isEmpty()
               ? ArchiveStats.UNSPECIFIC_ERROR
@@ -81,8 +86,8 @@ record ClusterCounters(
               .filter(each -> maySee.test(each.topicName()))
               .map(each -> isLimited ? each.withoutDetails() : each)
               .toList(),
-          isKnown ? topics.stream().mapToDouble(TopicSum::publishedPerSecond).sum() : Rates.UNKNOWN,
-          isKnown ? topics.stream().mapToDouble(TopicSum::finishedPerSecond).sum() : Rates.UNKNOWN);
+          isKnown ? Rates.sum(topics, TopicSum::publishedPerSecond) : Rates.UNKNOWN,
+          isKnown ? Rates.sum(topics, TopicSum::finishedPerSecond) : Rates.UNKNOWN);
     }
   }
 
@@ -151,8 +156,8 @@ record ClusterCounters(
     return states;
   }
 
-  /** The sum of the nodes' known rates. */
+  /** The sum of the nodes' rates. */
   double total(ToDoubleFunction<NodeRow> rate) {
-    return nodes.stream().mapToDouble(rate).reduce(Rates.UNKNOWN, Rates::add);
+    return nodes.isEmpty() ? Rates.UNKNOWN : Rates.sum(nodes, rate);
   }
 }

@@ -1,19 +1,22 @@
 package io.herald.console;
 
 import io.herald.console.Nodes.Problem;
+import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.TopicSum;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** Finds topics, channels and nodes by partial name, and messages by ID. */
-record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
+record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot, List<MemberResponse> members) {
   private static final int FOUND_DEFAULT = 20;
   private static final int FOUND_MAX = 1000;
 
@@ -57,8 +60,7 @@ record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
       }
     }
     unseen.forEach(topic -> places.add(topic(topic)));
-    Map<String, String> names = nodes.names();
-    nodes.all().forEach(node -> places.add(node(node.name(), names.get(node.name()))));
+    places.addAll(nodePlaces());
     places.removeIf(place -> !place.contains(low));
     places.sort(
         Comparator.comparing((Place place) -> !place.name().equalsIgnoreCase(text))
@@ -70,6 +72,21 @@ record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot) {
               return new Found(
                   places.size(), places.stream().limit(limit).toList(), snapshot.problems());
             });
+  }
+
+  /** Includes the members that are down. One that has never announced its ports has no page. */
+  private Set<Place> nodePlaces() {
+    Map<String, String> names = nodes.names();
+    Set<Place> places = new LinkedHashSet<>();
+    nodes.all().forEach(node -> places.add(node(node.name(), names.get(node.name()))));
+    for (MemberResponse member : members) {
+      if (member.httpAddress().isEmpty()) {
+        places.add(new Place("node", member.address(), "nodes"));
+      } else if (!member.reachable()) {
+        places.add(node(member.httpAddress(), names.get(member.httpAddress())));
+      }
+    }
+    return places;
   }
 
   private static Place topic(String topic) {

@@ -51,12 +51,12 @@ record NodeCounters(
             : topics.stream()
                 .filter(each -> each.topicName() != null && TopicName.isValid(each.topicName()))
                 .toList();
-    connections = connections == null ? new Connections(0) : connections;
+    connections = connections == null ? new Connections(null) : connections;
     disk = disk == null ? new Disk(0, 0) : disk;
   }
 
-  /** Open connections on all ports. */
-  record Connections(long open) {}
+  /** The connections of publishers and consumers; null from an nsqd or an older release. */
+  record Connections(Long clients) {}
 
   /** The disk of the data directory; 0 if unknown. */
   record Disk(long freeBytes, long minFreeBytes) {}
@@ -70,7 +70,7 @@ record NodeCounters(
         broker.rejectionReason().map(reason -> "NOK - " + reason).orElse("OK"),
         stats.startedAt().getEpochSecond(),
         stats.loadedTopics().stream().map(TopicPart::of).toList(),
-        new Connections(stats.connectionCounters().open()),
+        new Connections((long) stats.clientConnections().size()),
         new Disk(disk.freeBytes(), disk.minFreeBytes()),
         stats.archive().error().orElse(""),
         stats.certificateWarnings(),

@@ -134,17 +134,15 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
 
   /** The busiest connections of all nodes. */
   CompletionStage<Connections> connections(ConsoleUser user, QueryParameters query) {
-    String target =
-        "/connections?contains="
-            + Paths.encode(query.find("filter").orElse(""))
-            + query.find("topic").map(topic -> "&topic=" + Paths.encode(topic)).orElse("");
+    String filter = Views.filter(query);
+    String topic = query.find("topic").map(name -> "&topic=" + Paths.encode(name)).orElse("");
     return nodes
         .gather(
             user,
             nodes.all(),
             node ->
                 node.isHerald()
-                    ? nodes.get(node, user, target)
+                    ? nodes.get(node, user, "/connections?contains=" + contains(node, filter) + topic)
                     : CompletableFuture.<JsonNode>failedStage(AllNodes.onlyStatistics()))
         .thenApply(nodes::withAbsent)
         .thenApply(
@@ -162,6 +160,12 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
             });
   }
 
+  /** The filter for a node's connections. All of them match the node's name or address. */
+  private String contains(Node node, String filter) {
+    String names = nodes.names().getOrDefault(node.name(), "") + "\n" + node.name();
+    return names.toLowerCase(Locale.ROOT).contains(filter) ? "" : Paths.encode(filter);
+  }
+
   /**
    * A page of audited actions.
    *
@@ -174,16 +178,27 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
     if (user.caller().isLimited()) { // skip the query: the rejections would fill the audit log
       throw new HttpError(403, "FORBIDDEN");
     }
-    String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
+    String filter = Views.filter(query);
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     return nodes
         .get(nodes.heralds(), user, "/audit")
         .thenApply(gathered -> audit(gathered.orThrow(), filter, offset));
   }
 
+  /** The entries that a node has of the others, which may have stopped since. */
+  private static List<JsonNode> copies(JsonNode audit) {
+    return audit
+        .path("others")
+        .valueStream()
+        .<JsonNode>map(copy -> copy.withObject("/entry").put("node", copy.path("node").asText()))
+        .toList();
+  }
+
   private Audit audit(Gathered<JsonNode> gathered, String filter, long offset) {
+    List<JsonNode> entries = Nodes.elements(gathered, "/changes");
+    gathered.answers().values().forEach(answer -> entries.addAll(copies(answer)));
     List<Entry> all =
-        Nodes.elements(gathered, "/changes").stream()
+        entries.stream()
             .map(change -> HeraldJson.MAPPER.convertValue(change, Entry.class))
             .toList();
     Map<String, String> names = nodes.names();

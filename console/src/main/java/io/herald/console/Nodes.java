@@ -8,6 +8,7 @@ import static java.util.stream.Collectors.toSet;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpRequest;
 import akka.stream.javadsl.Sink;
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.request.BrokerException;
@@ -162,9 +163,22 @@ final class Nodes {
   }
 
   /** The error of one node, in Herald's error format. */
-  record Problem(String node, String code, String message) {
+  record Problem(String node, String code, String message, @JsonIgnore int status) {
+    Problem(String node, String code, String message) {
+      this(node, code, message, 502);
+    }
+
     Problem(String node, HttpError error) {
-      this(node, error.bareCode(), error.sentence());
+      this(node, error.bareCode(), error.sentence(), error.status());
+    }
+
+    boolean isNotFound() {
+      return status == 404;
+    }
+
+    /** Whether the user must correct the request, whatever the other nodes say. */
+    private boolean isAboutInput() {
+      return status == 400 || status == 409 || status == 413;
     }
 
     /** A node that is not responding. */
@@ -204,12 +218,23 @@ final class Nodes {
       return new Gathered<>(answers, all);
     }
 
-    /** Returns these responses, or throws the first error if there are none. */
+    /**
+     * Returns these responses, or throws an error if there are none. It is a 404 only if no node
+     * can have the subject.
+     */
     Gathered<A> orThrow() {
-      if (answers.isEmpty() && !problems.isEmpty()) {
-        throw new HttpError(502, "NODE_ERROR", problems.get(0).message());
+      if (!answers.isEmpty() || problems.isEmpty()) {
+        return this;
       }
-      return this;
+      Problem cause =
+          problems.stream()
+              .filter(Problem::isAboutInput)
+              .findFirst()
+              .or(() -> problems.stream().filter(each -> !each.isNotFound()).findFirst())
+              .orElse(problems.get(0));
+      throw cause.isAboutInput() || cause.isNotFound()
+          ? new HttpError(cause.status(), cause.code(), cause.message())
+          : new HttpError(502, "NODE_ERROR", cause.message());
     }
   }
 

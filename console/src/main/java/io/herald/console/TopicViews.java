@@ -113,7 +113,7 @@ record TopicViews(
   }
 
   CompletionStage<Topics> topics(ConsoleUser user, QueryParameters query) {
-    String filter = query.find("filter").orElse("").toLowerCase(Locale.ROOT);
+    String filter = Views.filter(query);
     Comparator<TopicSum> order =
         Optional.ofNullable(TOPIC_ORDERS.get(query.find("sort").orElse("topic")))
             .orElseThrow(() -> HttpError.invalid("sort: must be one of " + TOPIC_ORDERS.keySet()));
@@ -387,13 +387,38 @@ record TopicViews(
         .thenApply(gathered -> new ByNode(gathered.orThrow().byName(), gathered.problems()));
   }
 
+  /** Whether a node that responds has the topic or channel. */
+  record Existence(boolean exists) {}
+
+  /** For the forms that create one, because the endpoints also accept one that exists. */
+  CompletionStage<Existence> exists(ConsoleUser user, QueryParameters query) {
+    String topic = query.require("topic", "MISSING_ARG_TOPIC");
+    Optional<String> channel = query.find("channel");
+    return nodes
+        .get(nodes.heralds(topic), user, configPath(query) + user.rawQuery())
+        .thenCombine(
+            state.snapshot(user),
+            (ofHeralds, snapshot) -> {
+              if (ofHeralds.problems().stream().noneMatch(Problem::isNotFound)) {
+                var unused = ofHeralds.orThrow();
+              }
+              Set<String> listed =
+                  channel.isPresent()
+                      ? parts(snapshot, topic, channel.get()).keySet()
+                      : snapshot.parts(topic).keySet();
+              return new Existence(
+                  !ofHeralds.answers().isEmpty()
+                      || nsqds(topic).stream().anyMatch(listed::contains));
+            });
+  }
+
   CompletionStage<Finder.Found> find(ConsoleUser user, QueryParameters query) {
     return state
         .snapshot(user)
         .thenCompose(
             snapshot -> {
               List<String> unseen = unseen(snapshot, user).stream().map(Unseen::topic).toList();
-              return new Finder(nodes, user, snapshot).find(unseen, query);
+              return new Finder(nodes, user, snapshot, state.cluster().members()).find(unseen, query);
             });
   }
 }

@@ -18,6 +18,7 @@ import io.herald.http.stats.TopicSum;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -93,6 +94,9 @@ final class Views {
       case "config" ->
           (user, query) -> topicViews.ofEachNode(user, query, TopicViews.configPath(query));
       case "undo" -> (user, query) -> topicViews.ofEachNode(user, query, "/topic/undo?");
+      case "exists" -> topicViews::exists;
+      case "schedules" ->
+          reading((user, query) -> topicViews.ofEachNode(user, query, "/topic/schedule?"));
       case "nodes" -> nodeViews::list;
       case "node" -> nodeViews::node;
       case "connections" -> nodeViews::connections;
@@ -100,6 +104,11 @@ final class Views {
       case "find" -> topicViews::find;
       default -> throw new HttpError(404, "NOT_FOUND");
     };
+  }
+
+  /** The text by which a list is filtered, in lowercase. */
+  static String filter(QueryParameters query) {
+    return query.find("filter").orElse("").strip().toLowerCase(Locale.ROOT);
   }
 
   /** Rejects other users here, or each node would write the rejection to its audit log. */
@@ -128,6 +137,7 @@ final class Views {
       boolean isKnown,
       boolean isGuest,
       String tokenFile,
+      boolean mayMonitor,
       boolean mayRead,
       boolean mayChange,
       boolean isLimited,
@@ -146,6 +156,7 @@ final class Views {
             !user.credentials().isEmpty() && gate.hasValidToken(user.request()),
             user.caller().isGuest(),
             gate.adminTokenFile().map(Path::toString).orElse(""),
+            user.caller().may(Role.MONITOR),
             user.mayRead(),
             user.caller().may(Role.MANAGE) && users.include(user.request()),
             user.caller().isLimited(),
@@ -189,7 +200,7 @@ final class Views {
           topics.stream().mapToLong(TopicSum::deferred).sum(),
           snapshot.total(NodeRow::publishedPerSecond),
           snapshot.total(NodeRow::finishedPerSecond),
-          snapshot.nodes().stream().mapToLong(NodeRow::connections).sum(),
+          snapshot.nodes().stream().mapToLong(node -> Math.max(0, node.connections())).sum(),
           topics.stream().mapToInt(TopicSum::consumers).sum());
     }
   }

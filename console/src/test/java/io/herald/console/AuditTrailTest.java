@@ -51,6 +51,7 @@ class AuditTrailTest {
   void previewsAreLeftOut() {
     assertThat(told(false, everywhere(0, "/cluster/recover", "lost=a"))).isEmpty();
     assertThat(told(false, everywhere(0, "/channel/redrive", "limit=9&dry_run=true"))).isEmpty();
+    assertThat(told(false, everywhere(0, "/channel/config", "ttl=1s&dry_run=true"))).isEmpty();
   }
 
   @Test
@@ -77,6 +78,36 @@ class AuditTrailTest {
         .containsExactly(
             "alice tried to call POST /channel/%d for orders/billing (%zz); rejected by a: 401",
             "alice moved orders/billing to another message (to=2026-12-21T12:00:00Z) on a; rejected by c: 503");
+  }
+
+  private static Entry ofSite(long second, String node, String what, String value, int result) {
+    return new Entry(
+        NOON.plusSeconds(second), "alice", "POST " + what, "", "", "", value, "::1", result, node);
+  }
+
+  @Test
+  void aChangeThatMayHaveTakenEffectIsNotRejected() {
+    Entry pending = ofSite(0, "a:4151", "/cluster/freeze", "pending", 503);
+    assertThat(told(true, Stream.of(pending))).containsExactly("alice began to freeze the site");
+    assertThat(told(true, Stream.of(pending, ofSite(5, "a:4151", "/cluster/freeze", "", 200))))
+        .containsExactly("alice froze the site");
+    assertThat(told(true, Stream.of(ofSite(0, "a:4151", "/cluster/freeze", "", 503))))
+        .containsExactly("alice tried to freeze the site; rejected by a: 503");
+    assertThat(told(true, Stream.of(entry(0, "a:4151", "/channel/empty", "", 504))))
+        .containsExactly("alice tried to empty orders/billing; outcome unknown on a");
+  }
+
+  @Test
+  void theCopiesOfAStoppedNodesEntryAreOneAction() {
+    Entry drain = ofSite(0, "d:4151", "/cluster/drain", "", 200);
+    assertThat(told(true, Stream.of(drain, drain, ofSite(0, "e:4151", "/cluster/drain", "", 200))))
+        .containsExactly("alice stopped a node on d");
+  }
+
+  @Test
+  void endpointsWithTheSameLastWordAreToldApart() {
+    assertThat(told(true, Stream.of(ofSite(0, "a:4151", "/cluster/removal/cancel", "", 200))))
+        .containsExactly("alice canceled the removal of a node on a");
   }
 
   @Test

@@ -61,7 +61,7 @@ class ClusterCountersTest {
 
   private static NodeCounters node(TopicPart... topics) {
     return new NodeCounters(
-        "1.3.0", "OK", 0, List.of(topics), new Connections(0), new Disk(0, 0), "", null, "", null);
+        "1.3.0", "OK", 0, List.of(topics), new Connections(0L), new Disk(0, 0), "", null, "", null);
   }
 
   private static ClusterCounters snapshot(Map<Node, Observation> seen, Problem... problems) {
@@ -125,20 +125,30 @@ class ClusterCountersTest {
   }
 
   @Test
-  void inheritedCountersDoNotCountTowardTheRate() {
+  void noRateIncludesAPartitionThatHasJustMoved() {
     TopicPart moved = topic("t", 9000, 0, 1);
-    moved.counts().set(Count.INHERITED, 9000);
-    Observation seen = new Observation(node(moved), node(), 2);
-    assertThat(snapshot(Map.of(ONE, seen)).topics().get(0).publishedPerSecond()).isZero();
+    moved.counts().set(Count.INHERITED, 8990);
+    Observation one =
+        new Observation(node(moved, topic("u", 90, 0, 1)), node(topic("u", 10, 0, 1)), 2);
+    Observation two = new Observation(node(), node(), 2);
+
+    ClusterCounters snapshot = snapshot(Map.of(ONE, one, TWO, two));
+
+    assertThat(snapshot.topics())
+        .extracting(TopicSum::publishedPerSecond)
+        .containsExactly(Rates.UNKNOWN, 40.0);
+    assertThat(snapshot.total(ClusterCounters.NodeRow::publishedPerSecond))
+        .isEqualTo(Rates.UNKNOWN);
   }
 
   @Test
-  void aDecreasedCounterHasARateOfZero() {
-    Observation lessOne =
-        new Observation(node(topic("t", 5000, 0, 1)), node(topic("t", 9000, 0, 1)), 10);
-    assertThat(snapshot(Map.of(ONE, lessOne)).topics().get(0).publishedPerSecond())
-        .as("one of two partitions has moved")
-        .isZero();
+  void onlyTheConnectionsOfClientsAreCounted() throws Exception {
+    for (var each : Map.of("{\"open\": 9, \"clients\": 2}", 2L, "{\"open\": 9}", -1L).entrySet()) {
+      String json = "{\"connections\": " + each.getKey() + "}";
+      NodeCounters node = HeraldJson.MAPPER.readValue(json, NodeCounters.class);
+      assertThat(snapshot(Map.of(ONE, new Observation(node, node, 0))).nodes().get(0).connections())
+          .isEqualTo(each.getValue());
+    }
   }
 
   @Test
@@ -307,7 +317,7 @@ class ClusterCountersTest {
             "OK",
             0,
             List.of(),
-            new Connections(0),
+            new Connections(0L),
             new Disk(3 << 20, 2 << 20),
             "",
             null,
@@ -319,7 +329,7 @@ class ClusterCountersTest {
             "OK",
             0,
             List.of(),
-            new Connections(0),
+            new Connections(0L),
             new Disk(1 << 20, 2 << 20),
             "",
             null,

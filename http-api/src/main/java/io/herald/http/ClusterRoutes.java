@@ -13,6 +13,7 @@ import io.herald.http.NodeStatus.HealthResult;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.http.response.Responses;
+import io.herald.http.route.AuditLog;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
@@ -79,12 +80,12 @@ final class ClusterRoutes {
     routes
         .addOwn("GET", "/cluster", MONITOR_NODE, any -> completedFuture(node.cluster()))
         .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
-        .addOwn("POST", "/cluster/freeze", ADMIN_NODE, exchange -> freeze(exchange, node))
+        .addOwn("POST", "/cluster/freeze", ADMIN_NODE, it -> audited(it, freeze(it, node)))
         .addOwn(
             "POST",
             "/cluster/unfreeze",
             ADMIN_NODE,
-            exchange -> node.unfreeze(exchange.query().isTrue("confirm")))
+            it -> audited(it, node.unfreeze(it.query().isTrue("confirm"))))
         .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
         .addOwn("GET", "/cluster/removal", ADMIN_NODE, exchange -> removal(exchange, node))
         .addOwn(
@@ -104,6 +105,16 @@ final class ClusterRoutes {
         ? node.supersede(
             exchange.idHeader("Herald-Promotion").map(HexFormat::fromHexDigitsToLong).orElse(0L))
         : node.freeze();
+  }
+
+  /** A pending freeze or unfreeze has taken effect, although its response is an error. */
+  private static CompletionStage<Done> audited(Exchange exchange, CompletionStage<Done> change) {
+    return change.whenComplete(
+        (done, failure) -> {
+          if (failure != null && HttpError.of(failure).code().endsWith("FREEZE_PENDING")) {
+            exchange.remark(AuditLog.PENDING);
+          }
+        });
   }
 
   private static CompletionStage<Done> drain(Exchange exchange, NodeStatus node) {

@@ -46,11 +46,11 @@ import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Access;
 import io.herald.http.route.ApiDescription;
-import io.herald.http.route.AuditLog;
 import io.herald.http.route.CallerBroker;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
+import io.herald.http.route.RecentAudit;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpRuntime;
@@ -282,11 +282,11 @@ public final class NsqdRoutes implements HttpSite {
     return asked > ASKED_UNCHARGED_MAX ? asked * ASK_BYTES : 0;
   }
 
-  private record Audit(List<AuditLog.Entry> changes) {}
-
-  private static CompletionStage<Audit> audit(Exchange exchange) {
-    long limit = exchange.query().number("limit", 1, AuditLog.RECENT_MAX, AuditLog.RECENT_MAX);
-    return CompletableFuture.completedFuture(new Audit(AuditLog.recent((int) limit)));
+  private static CompletionStage<RecentAudit.Content> audit(Exchange exchange) {
+    int max = RecentAudit.CHANGES_MAX;
+    int limit = (int) exchange.query().number("limit", 1, max, max);
+    return CompletableFuture.completedFuture(
+        RecentAudit.of(exchange.runtime().system()).newest(limit));
   }
 
   private CompletionStage<HttpResponse> backup(Exchange exchange, NodeStatus status) {

@@ -215,8 +215,7 @@ class HttpAuthTest {
     }
 
     assertThat(audit.lines()).hasSizeBetween(101, 250);
-    assertThat(AuditLog.recent(AuditLog.RECENT_MAX))
-        .anySatisfy(entry -> assertThat(entry.topic()).isEqualTo("hidden"));
+    assertThat(asOps("GET", "/audit").text()).contains("\"topic\":\"hidden\"");
   }
 
   @Test

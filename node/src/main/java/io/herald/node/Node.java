@@ -37,6 +37,7 @@ import io.herald.config.OpenFileLimit;
 import io.herald.config.Settings;
 import io.herald.http.NodeInfo;
 import io.herald.http.route.AuditLog;
+import io.herald.http.route.RecentAudit;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.tcp.LookupListener;
@@ -81,6 +82,7 @@ public final class Node implements NodePorts {
   private LocalBroker broker;
   private TcpListener tcp;
   private Optional<LookupListener.Bound> lookupTcp;
+  private Optional<AuditKeeper> audit = Optional.empty();
   private Optional<StatsdPush> statsd = Optional.empty();
 
   private Node(
@@ -136,6 +138,7 @@ public final class Node implements NodePorts {
     LookupRegistry lookup = LookupRegistry.start(system, settings);
     cluster = ClusterView.join(system, settings, lookup, shared, ClusterTls.gossipSystems(system));
     shareAdminTokens();
+    audit = Optional.of(AuditKeeper.start(system, settings, cluster));
     ClusterTls.reconnectUnless(system, cluster::reachable);
     lookups = new NodeLookups(system, settings, lookup, cluster, nsqd::isRunning);
     return cluster;
@@ -226,7 +229,7 @@ public final class Node implements NodePorts {
                 () -> core.store().siteId().orElse(""),
                 tls,
                 authenticator,
-                AuditLog.auditing(new YouzanCommands(broker))));
+                AuditLog.auditing(new YouzanCommands(broker), RecentAudit.of(system))));
   }
 
   private Optional<LookupListener.Bound> listenLookupTcp() {
@@ -298,6 +301,7 @@ public final class Node implements NodePorts {
 
   @Override
   public void release(DataDirectory directory) {
+    audit.ifPresent(AuditKeeper::close);
     authenticator.close();
     tls.ifPresent(ServerTls::close);
     nsqd.eraseIfFailed(directory);

@@ -10,20 +10,15 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
+import io.herald.http.route.RecentAudit.Entry;
 import io.herald.http.server.HttpRuntime;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.CreateTopic;
 import io.herald.protocol.command.ClientCommand.Sub;
-import java.time.Instant;
-import java.util.ArrayDeque;
-import java.util.Comparator;
-import java.util.Deque;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,13 +32,17 @@ import org.slf4j.LoggerFactory;
  * who=- what="PUT /config/log_level" topic=- channel=- query="logger=akka" value="debug" from=::1 result=200
  * </pre>
  *
- * <p>The newest entries are kept in memory for {@code GET /audit}.
+ * <p>The newest entries are also in {@link RecentAudit}.
  */
 public final class AuditLog {
   public static final String NAME = LogQueue.AUDIT;
 
   private static final Logger LOG = LoggerFactory.getLogger(NAME);
   public static final int TEXT_LENGTH_MAX = 200;
+
+  /** The value of an entry for a change that has begun and continues after its 503 response. */
+  public static final String PENDING = "pending";
+
   private static final String NONE = "-";
   private static final String BLOCKED =
       "this node accepts no changes while its audit log cannot be written; check the program that"
@@ -56,35 +55,9 @@ public final class AuditLog {
   private static final Pattern HARMLESS_SPACE =
       Pattern.compile("\\\\u0020(?!(who|what|topic|channel|query|value|from|result)=)");
 
-  public static final int RECENT_MAX = 500;
+  private AuditLog() {}
 
-  /**
-   * The maximum number of rejections in memory. They have a separate queue, so they never evict
-   * changes.
-   */
-  private static final int REJECTIONS_MAX = 200;
-
-  private static final Deque<Entry> CHANGES = new ArrayDeque<>();
-  private static final Deque<Entry> REJECTIONS = new ArrayDeque<>();
-
-  /**
-   * A log entry, for {@code GET /audit}. Strings are stored as the client sent them, without
-   * credentials and cut off with three dots after {@value #TEXT_LENGTH_MAX} characters.
-   *
-   * @param who the caller's name; empty if unknown
-   * @param value the value involved in the change, such as a log level
-   */
-  public record Entry(
-      Instant at,
-      String who,
-      String what,
-      String topic,
-      String channel,
-      String query,
-      String value,
-      String from,
-      int result) {
-    private static Entry of(String who, Exchange exchange, int status) {
+    private static Entry entry(String who, Exchange exchange, int status) {
       return new Entry(
           NodeClock.instant(),
           cut(who),
@@ -97,7 +70,7 @@ public final class AuditLog {
           status);
     }
 
-    private static Entry of(String who, ClientCommand command, String from, int status) {
+    private static Entry entry(String who, ClientCommand command, String from, int status) {
       String topic;
       String channel = "";
       String value;
@@ -115,7 +88,7 @@ public final class AuditLog {
           NodeClock.instant(), cut(who), what, topic, channel, "", cut(value), from, status);
     }
 
-    private static Entry of(Denial denial) {
+    private static Entry entry(Denial denial) {
       return new Entry(
           NodeClock.instant(),
           cut(denial.caller()),
@@ -132,9 +105,6 @@ public final class AuditLog {
       String text = Secrets.maskCredentials(sent);
       return text.length() > TEXT_LENGTH_MAX ? text.substring(0, TEXT_LENGTH_MAX) + "..." : text;
     }
-  }
-
-  private AuditLog() {}
 
   /** Throws an error if a change that begins now could not be logged. */
   static void requireRoom() {
@@ -145,28 +115,32 @@ public final class AuditLog {
 
   /** Logs a rejection; {@code who} is empty if the caller is unknown. */
   static void rejected(String who, Exchange exchange, int status) {
-    rejected(exchange.runtime().rejections(), () -> Entry.of(who, exchange, status));
+    rejected(recent(exchange), exchange.runtime().rejections(), () -> entry(who, exchange, status));
   }
 
-  private static void rejected(LogLimit limit, Supplier<Entry> rejection) {
+  private static RecentAudit recent(Exchange exchange) {
+    return RecentAudit.of(exchange.runtime().system());
+  }
+
+  private static void rejected(RecentAudit recent, LogLimit limit, Supplier<Entry> rejection) {
     String ending = limit.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
       Entry entry = rejection.get();
-      remember(entry, REJECTIONS, REJECTIONS_MAX);
+      recent.add(entry);
       LOG.warn(line(entry) + ending);
     }
   }
 
   /** Logs an attempted change; {@code who} is empty if callers are not authenticated. */
   static void acted(String who, Exchange exchange, int status) {
-    acted(Entry.of(who, exchange, status));
+    acted(recent(exchange), entry(who, exchange, status));
   }
 
-  private static void acted(Entry entry) {
-    if (entry.result == 503 && LogQueue.isAuditBlocked()) {
+  private static void acted(RecentAudit recent, Entry entry) {
+    if (entry.result() == 503 && LogQueue.isAuditBlocked()) {
       return; // nothing has changed, and changes that are under way need the remaining room
     }
-    remember(entry, CHANGES, RECENT_MAX);
+    recent.add(entry);
     LOG.info(line(entry));
   }
 
@@ -174,11 +148,11 @@ public final class AuditLog {
    * Adds the audit log to port 4150: its denials, and the changes that need the admin role. The
    * result is the status that the same request gets over HTTP.
    */
-  public static Administration auditing(Administration commands) {
-    return new Audited(commands, HttpRuntime.rejectionLimit());
+  public static Administration auditing(Administration commands, RecentAudit recent) {
+    return new Audited(commands, recent, HttpRuntime.rejectionLimit());
   }
 
-  private record Audited(Administration commands, LogLimit denials) implements Administration {
+  private record Audited(Administration commands, RecentAudit recent, LogLimit denials) implements Administration {
     @Override
     public CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp) {
       return commands
@@ -197,51 +171,32 @@ public final class AuditLog {
               (done, failure) -> {
                 int status = failure == null ? 200 : HttpError.of(failure).status();
                 if (status == 403) {
-                  rejected(denials, () -> Entry.of(caller.name(), command, remoteIp, status));
+                  rejected(recent, denials, () -> entry(caller.name(), command, remoteIp, status));
                 } else if (isChange) {
-                  acted(Entry.of(caller.name(), command, remoteIp, status));
+                  acted(recent, entry(caller.name(), command, remoteIp, status));
                 }
               });
     }
 
     @Override
     public void denied(Denial denial) {
-      rejected(denials, () -> Entry.of(denial));
-    }
-  }
-
-  /** The most recent entries of this process, newest first. */
-  public static List<Entry> recent(int limit) {
-    synchronized (CHANGES) {
-      return Stream.concat(CHANGES.stream(), REJECTIONS.stream())
-          .sorted(Comparator.comparing(Entry::at).reversed())
-          .limit(limit)
-          .toList();
-    }
-  }
-
-  private static void remember(Entry entry, Deque<Entry> entries, int max) {
-    synchronized (CHANGES) {
-      entries.addFirst(entry);
-      if (entries.size() > max) {
-        entries.removeLast();
-      }
+      rejected(recent, denials, () -> entry(denial));
     }
   }
 
   private static String line(Entry entry) {
-    String[] methodAndPath = entry.what.split(" ", 2);
+    String[] methodAndPath = entry.what().split(" ", 2);
     return "who=%s what=\"%s %s\" topic=%s channel=%s%s%s from=%s result=%d"
         .formatted(
-            safe(entry.who),
+            safe(entry.who()),
             safe(methodAndPath[0]),
             safe(methodAndPath.length > 1 ? methodAndPath[1] : ""),
-            safe(entry.topic),
-            safe(entry.channel),
-            field(" query", entry.query),
-            field(" value", entry.value),
-            entry.from,
-            entry.result);
+            safe(entry.topic()),
+            safe(entry.channel()),
+            field(" query", entry.query()),
+            field(" value", entry.value()),
+            entry.from(),
+            entry.result());
   }
 
   private static String field(String name, String text) {

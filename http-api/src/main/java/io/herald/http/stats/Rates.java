@@ -5,6 +5,8 @@ import static io.herald.broker.stats.Count.INHERITED;
 import static io.herald.broker.stats.Count.MESSAGES;
 
 import io.herald.broker.stats.Counts;
+import java.util.Collection;
+import java.util.function.ToDoubleFunction;
 
 /**
  * Rates in messages per second. A rate is computed for each node from what that node has counted
@@ -12,14 +14,30 @@ import io.herald.broker.stats.Counts;
  * like traffic.
  */
 public final class Rates {
-  /** A rate that is not known yet, because there is no earlier reading. */
+  /** A rate that is not known yet, because there is no comparable earlier reading. */
   public static final double UNKNOWN = -1;
 
   private Rates() {}
 
-  /** The sum of the known rates. */
+  /** The sum is unknown if a part is, because the other part alone would look like a drop. */
   public static double add(double one, double other) {
-    return one < 0 ? other : other < 0 ? one : one + other;
+    return one < 0 || other < 0 ? UNKNOWN : one + other;
+  }
+
+  public static <T> double sum(Collection<T> parts, ToDoubleFunction<T> rate) {
+    return parts.stream().mapToDouble(rate).reduce(0, Rates::add);
+  }
+
+  /**
+   * Whether a node has counted the same partitions of a topic between two readings. Otherwise, some
+   * of the traffic in between was counted on another node, or before a restart.
+   *
+   * @param before null if the node did not have the topic
+   */
+  static boolean areComparable(TopicPart now, TopicPart before) {
+    return before == null
+        ? now.counts().value(INHERITED) == 0
+        : now.partitions() == before.partitions() && own(now.counts()) >= own(before.counts());
   }
 
   static double received(Counts now, Counts before, double seconds) {
@@ -34,7 +52,7 @@ public final class Rates {
     return counts.value(MESSAGES) - counts.value(INHERITED);
   }
 
-  /** A counter decreases if its node restarts or a partition leaves. */
+  /** A channel's counter decreases if the channel is created again. */
   private static double of(long increase, double seconds) {
     return seconds <= 0 ? UNKNOWN : Math.max(0, increase) / seconds;
   }

@@ -39,7 +39,7 @@ public record StatsReading(Map<String, List<TopicPart>> byNode, long nanos) {
     return topic.path("node").asText(responder);
   }
 
-  /** The sums, sorted by topic. Only nodes that are in both readings contribute to the rates. */
+  /** The sums, sorted by topic. A rate is unknown unless all its nodes are in both readings. */
   public List<TopicSum> topics(StatsReading before) {
     List<List<TopicSum>> nodes = new ArrayList<>();
     byNode.forEach(

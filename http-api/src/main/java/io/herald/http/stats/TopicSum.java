@@ -67,7 +67,8 @@ public record TopicSum(
         .toList();
   }
 
-  private static TopicSum of(String node, TopicPart now, TopicPart before, double seconds) {
+  private static TopicSum of(String node, TopicPart now, TopicPart before, double elapsed) {
+    double seconds = Rates.areComparable(now, before) ? elapsed : 0;
     Map<String, Counts> older = new HashMap<>();
     if (before != null) {
       before.channels().forEach(each -> older.put(each.channel(), each.counts()));

@@ -1835,6 +1835,11 @@ schemas:
   AuditLog:
     fields:
       changes: AuditEntry[]
+      others: AuditCopy[] The entries that other nodes have sent to this one.
+  AuditCopy:
+    fields:
+      node: string The HTTP address of the node that has logged it.
+      entry: AuditEntry
   AuditEntry:
     fields:
       at: time

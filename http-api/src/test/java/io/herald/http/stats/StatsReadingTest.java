@@ -47,20 +47,39 @@ class StatsReadingTest {
         channel.finishedPerSecond());
   }
 
+  private static JsonNode withPartitions(int partitions, ObjectNode node) {
+    ((ObjectNode) node.at("/topics/0")).put("partitions", partitions);
+    return node;
+  }
+
   @Test
   void onlyWhatANodeHasCountedItselfIsTraffic() {
-    assertThat(rates(Map.of("a", node(0, 100), "b", node(0, 9000)), Map.of("a", node(9000, 103))))
+    assertThat(rates(Map.of("a", node(9000, 100)), Map.of("a", node(9000, 103)))).containsOnly(3.0);
+    assertThat(rates(Map.of("a", NO_TOPICS), Map.of("a", node(0, 3))))
+        .as("a new topic")
+        .containsOnly(3.0);
+  }
+
+  @Test
+  void aRateIsUnknownIfSomeOfTheTrafficWasCountedElsewhere() {
+    assertThat(
+            rates(
+                Map.of("a", withPartitions(1, node(0, 100)), "b", node(0, 9000)),
+                Map.of("a", withPartitions(2, node(9000, 103)))))
         .as("b stops, and its partition moves")
-        .containsOnly(3.0);
-    assertThat(rates(Map.of("a", NO_TOPICS), Map.of("a", node(9000, 3))))
+        .containsOnly(Rates.UNKNOWN);
+    assertThat(
+            rates(
+                Map.of("a", NO_TOPICS, "b", node(0, 5)),
+                Map.of("a", node(9000, 3), "b", node(0, 7))))
         .as("a node gets its first partition")
-        .containsOnly(3.0);
+        .containsOnly(Rates.UNKNOWN);
     assertThat(rates(Map.of("a", node(0, 100)), Map.of("a", node(0, 103), "b", node(0, 9000))))
         .as("b responds again")
-        .containsOnly(3.0);
+        .containsOnly(Rates.UNKNOWN);
     assertThat(rates(Map.of("a", node(9000, 100)), Map.of("a", node(0, 50))))
         .as("a partition leaves")
-        .containsOnly(0.0);
+        .containsOnly(Rates.UNKNOWN);
   }
 
   @Test

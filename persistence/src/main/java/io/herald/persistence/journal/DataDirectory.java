@@ -73,6 +73,8 @@ public final class DataDirectory implements AutoCloseable {
           "archive-claim.tmp",
           "archive-owner",
           "archive-owner.tmp",
+          "audit.json",
+          "audit.json.tmp",
           "clean",
           "clean.tmp",
           CLOCK,

@@ -85,6 +85,7 @@ class LaterFormatTest {
         small,
         Stream.of(
             new Row("format", file -> write(file, "99\n")),
+            new Row("audit.json", JSON),
             new Row("cluster-settings.json", JSON),
             new Row("format-in-use.json", JSON),
             new Row("site-state.json", JSON),
