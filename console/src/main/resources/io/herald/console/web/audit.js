@@ -15,6 +15,6 @@ export function draw(page, data) {
         <td class="name ${action.rejected ? 'urgent' : ''}">${action.text}</td>
         <td class="wide soft">${action.from}</td></tr>`)}</tbody></table></div>
       ${pager(page, data.total, data.actions.length)}`
-      : html`<p class="soft">${page.query.filter ? `No changes match “${page.query.filter}”.` : 'No changes since the nodes started.'}</p>`}
+      : html`<p class="soft">${page.query.filter ? `No changes match “${page.query.filter}”.` : 'No changes are known.'}</p>`}
     <p class="soft">Only recent changes are shown here. The node logs contain all of them, under the <code>audit</code> logger.</p>`;
 }

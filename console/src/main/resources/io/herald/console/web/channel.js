@@ -1,8 +1,12 @@
 // One channel: its consumers, its messages by state, and replay.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {age, count, duration, local, plural, rate} from './format.js';
-import {needsRead, NSQD_ONLY, ask, call, change, contentFilter, asSentence, undoNote, undoText, warningsOf, entry, charts, filterForm, isNsqdOnly, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, pollAgain, polled, query, sorter, time, traits, unanswered} from './parts.js';
+import {charts} from './charts.js';
+import {age, count, duration, plural} from './format.js';
+import {ask, button} from './forms.js';
+import {needsRead, NSQD_ONLY, amount, call, change, contentFilter, entry, filterForm, isNsqdOnly, isPartial, messages, nodeLink, nodeName, orderMark, pager, parts, path, pausing, polled, query, sorter, time, total, totalRate, traits, unanswered} from './parts.js';
+import {pick, replay} from './replay.js';
+import {recreatable, rewindable, undoNote, undoOffers} from './undo.js';
 import {deadLetterCount, deadLetters} from './dead.js';
 import {keys, orderNotice, orderStats} from './keys.js';
 import {STATES} from './message.js';
@@ -30,25 +34,26 @@ export function draw(page, data) {
   const [topic, name] = page.names;
   if (!data) return html`<h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}</h1>`;
   const {channel} = data;
-  const pause = pausing(data.parts, verb => page.run(() => change(`channel/${verb}`, {topic, channel: name})));
+  const pause = pausing(data.parts, async verb => ({outcome: await change(`channel/${verb}`, {topic, channel: name})}));
   const tab = page.query.tab || '';
   return html`
     <div class="title"><h1><a href=${`topics/${path(topic)}`}>${topic}</a> / ${name}${pause.mark}${orderMark(channel, data.parts)}</h1>
       ${page.me.may_change ? html`<div class="actions">
         ${pause.buttons}
-        <button class="do danger" @click=${() => empty(page, channel, data)}>Empty</button>
-        <button class="do danger" @click=${() => remove(page, channel, data)}>Delete</button></div>` : nothing}
+        ${button('Empty', () => empty(page, data), {kind: 'danger'})}
+        ${button('Delete', () => remove(page, data), {kind: 'danger'})}</div>` : nothing}
     </div>
+    ${undoOffers(page, topic, name)}
     ${diagnosis(data.diagnosis)}
     <dl class="stats">
-      ${entry('Received', rate(channel.received_per_second))}
-      ${entry('Finished', rate(channel.finished_per_second))}
-      ${entry('Waiting', count(channel.waiting))}
-      ${entry('In flight', count(channel.in_flight))}
-      ${entry('Deferred', count(channel.deferred))}
+      ${entry('Received', totalRate(channel.received_per_second))}
+      ${entry('Finished', totalRate(channel.finished_per_second))}
+      ${entry('Waiting', total(channel.waiting))}
+      ${entry('In flight', total(channel.in_flight))}
+      ${entry('Deferred', total(channel.deferred))}
       ${isNsqdOnly(data) ? nothing : deadLetterCount(page, channel)}
       ${entry('Oldest', age(channel.oldest_at))}
-      ${[...data.counters].reverse().map(label => entry(caption(label), count(channel[label])))}
+      ${[...data.counters].reverse().map(label => entry(caption(label), total(channel[label])))}
       ${orderStats(channel)}
     </dl>
     ${orderNotice(page, channel)}
@@ -68,7 +73,7 @@ function tabContent(page, data, tab, names) {
   if (!mayOpen(page, tab)) return needsRead(page);
   switch (tab) {
     case 'replay': return replay(page);
-    case 'nodes': return parts(data.parts, ['Received', part => rate(part.received_per_second)]);
+    case 'nodes': return parts(data.parts, ['Received', 'received_per_second']);
     case 'settings': return settings(page, names);
     case 'dead': return deadLetters(page);
     case 'keys': return keys(page, data.channel);
@@ -89,7 +94,7 @@ const latencies = list => list.length ? html`<dl class="facts">${list.map(each =
 
 function consumers(page, data) {
   page.sorting.sort ||= 'client_id';
-  if (!data.consumers) return html`<p class="soft">No consumer is connected.</p>`;
+  if (!data.consumers) return html`<p class="soft">No consumer is ${isPartial() ? 'known' : 'connected'}.</p>`;
   return html`<div class="scroll"><table>
     <thead><tr>
       ${sorter(page, 'client_id', 'Client', {text: true})}
@@ -129,119 +134,59 @@ function peek(page, data, state) {
   const trouble = failure?.message ?? unanswered(listed);
   const list = listed?.messages ?? [];
   const more = message => state === 'deferred' && page.me.may_change
-    ? html`<button class="do danger" @click=${() => cancel(page, message)}>Cancel delivery</button>` : nothing;
+    ? button('Cancel delivery', () => cancel(page.names, message), {kind: 'danger'}) : nothing;
   return html`
     ${filterForm(page)}
     ${trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing}
     ${listed ? part(page, state, filter, listed) : nothing}
-    ${list.length ? messages(page, topic, list, {more, where: state === 'ready' && data.channel.order_by ? ORDERED : WHERE[state]}) : !listed || listed.skip || query(filter) ? nothing : html`<p class="soft">${{
+    ${list.length ? messages(page, topic, list, {more, where: state === 'ready' && data.channel.order_by ? ORDERED : WHERE[state]}) : !listed || trouble || listed.skip || query(filter) ? nothing : html`<p class="soft">${{
       ready: 'No messages are waiting.', inflight: 'No messages are in flight.', deferred: 'No messages are deferred.'}[state]}</p>`}`;
 }
 
 /** The position in a long list, with pagination links. */
-function part(page, state, filter, {skip, messages: {length: shown}, total, next}) {
+function part(page, state, filter, {skip, messages: {length: shown}, total: all, next}) {
   if (!skip && !next && !query(filter)) return nothing;
   const before = skip.split(' ').flatMap(node => node.slice(node.lastIndexOf('/') + 1).split(',')).reduce((sum, n) => sum + Number(n), 0);
   const link = (to, label) => html`<a class="do" href=${`topics/${path(...page.names)}?${query({tab: state, ...filter, skip: to})}`}>${label}</a>`;
   return html`<div class="pages">
-    <span>${query(filter) ? `${count(shown)} matching${skip || next || total > PEEKED_MAX ? ' in this part' : ''}` : shown ? `${count(before + 1)} to ${count(before + shown)}` : 'No more'} of ${plural(total, 'message')}</span>
+    <span>${query(filter) ? `${count(shown)} matching${skip || next || all > PEEKED_MAX ? ' in this part' : ''}` : shown ? `${count(before + 1)} to ${count(before + shown)}` : 'No more'} of ${plural(all, 'message')}</span>
     ${skip ? link('', 'First page') : nothing} ${next ? link(next, 'Next') : nothing}</div>`;
 }
 
-const cancel = (page, {id}) => page.run(() => change('channel/cancel', {topic: page.names[0], channel: page.names[1], id}), {
-  done: outcome => Object.values(outcome.answers).some(data => data.cancelled)
-    ? `Message ${id} was canceled.` : `Message ${id} became due before it could be canceled.`}).then(() => pollAgain(page));
+const cancel = ([topic, channel], {id}) => ask({
+  title: 'Cancel a deferred message',
+  text: `Message ${id} will not be delivered to ${channel}.`,
+  action: 'Cancel the message',
+  run: async () => {
+    const outcome = await change('channel/cancel', {topic, channel, id});
+    return {outcome, text: Object.values(outcome.answers).some(data => data.cancelled)
+      ? `Message ${id} was canceled.` : `Message ${id} became due before it could be canceled.`};
+  }
+});
 
-/** Clicking the graph selects the time to replay from. */
-function pick(page, seconds) {
-  page.state.from = local(new Date(seconds * 1000));
-  page.state.preview = undefined;
-  if (page.query.tab === 'replay') page.update();
-  else page.go({tab: 'replay', offset: '', skip: '', sort: ''});
-}
+const unfinished = channel => amount(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message');
 
-function replay(page) {
+async function empty(page, data) {
   const [topic, channel] = page.names;
-  const state = page.state;
-  state.from ??= local(new Date(Date.now() - 600e3));
-  const at = () => new Date(state.from);
-  const seek = (dry, confirm = false) => change('channel/seek', {topic, channel, to: state.preview?.to ?? `timestamp:${at().getTime()}`, dry_run: dry, ...(confirm && {confirm})});
-  const preview = async event => {
-    event.preventDefault();
-    state.preview = undefined;
-    const outcome = await page.run(() => seek(true).catch(rejection => {
-      if (!/before the retained range/.test(rejection.message)) throw rejection;
-      state.preview = {to: 'beginning', warnings: []};
-      return seek(true);
-    }));
-    state.preview = outcome && {...state.preview, ...sums(outcome), undo: undoText(outcome.answers), warnings: warningsOf(outcome)};
-    page.update();
-  };
-  const go = async () => {
-    const {skipped, undo} = state.preview;
-    const sure = !skipped || await ask({
-      title: `Skip ${plural(skipped, 'message')}`,
-      text: `${channel} will not deliver them, although no consumer has finished them. ${undo}`,
-      action: `Skip ${plural(skipped, 'message')}`
-    });
-    if (!sure) return;
-    await page.run(() => seek(false, skipped > 0), {done: outcome => {
-      const {replayed, skipped} = sums(outcome);
-      return `${skipped ? `${plural(skipped, 'message')} skipped, and ` : ''}${plural(replayed, 'message')} will be redelivered.`;
-    }});
-    state.preview = undefined;
-    page.update();
-  };
-  return html`
-    <form class="row" @submit=${preview}>
-      <label>Replay from <input type="datetime-local" step="1" name="from" required .value=${state.from}
-        @input=${event => { state.from = event.target.value; state.preview = undefined; page.update(); }}></label>
-      <button class="do main">Preview</button>
-      <span class="soft">Or click the graph.</span>
-    </form>
-    ${state.preview ? html`<div class="bar"><span>${[sentence(state.preview, at()), ...state.preview.warnings.map(asSentence)].join(' ')}</span>
-      ${state.preview.replayed + state.preview.skipped ? html`<button class="do danger" @click=${go}>${state.preview.skipped ? 'Skip them' : 'Replay'}</button>` : nothing}</div>` : nothing}`;
-}
-
-function sums(outcome) {
-  const sum = {replayed: 0, skipped: 0};
-  for (const data of Object.values(outcome.answers)) {
-    sum.replayed += data.replayed || 0;
-    sum.skipped += data.skipped || 0;
-  }
-  return sum;
-}
-
-const REVIVED = 'That includes any that were canceled, deferred or redriven.';
-
-function sentence({replayed, skipped, to, warnings}, from) {
-  const time = to ? 'the oldest stored message' : from.toLocaleTimeString([], {hour12: false});
-  if (skipped) return `This skips ${plural(skipped, 'unfinished message')} published before ${time}${replayed ? ` and redelivers ${count(replayed)}` : ''}.${replayed ? ` ${REVIVED}` : ''}`;
-  if (!replayed && warnings.length) return `No message since ${time} would be redelivered.`;
-  return replayed
-    ? `This redelivers ${plural(replayed, 'message')}, starting from ${time}. ${REVIVED}`
-    : `Nothing has been finished since ${time}, so there is nothing to replay.`;
-}
-
-async function empty(page, channel, data) {
-  const sure = await ask({
-    title: `Empty channel ${channel.channel}`,
-    text: `This drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from this channel. ${await undoNote(data, {topic: channel.topic, channel: channel.channel}, 'empty')}`,
+  ask({
+    title: `Empty channel ${channel}`,
+    text: `This drops ${unfinished(data.channel)} from this channel. ${await undoNote(data, {topic, channel}, 'empty')}`,
     action: 'Empty',
-    dangerous: channel.channel
+    dangerous: channel,
+    run: async () => ({outcome: await rewindable(page, topic, [channel], `Channel ${channel} was emptied`, () => change('channel/empty', {topic, channel}))})
   });
-  if (sure) page.run(() => change('channel/empty', {topic: channel.topic, channel: channel.channel}));
 }
 
-async function remove(page, channel, data) {
-  const sure = await ask({
-    title: `Delete channel ${channel.channel}`,
-    text: `This disconnects ${plural(channel.consumers, 'consumer')} and drops ${plural(channel.waiting + channel.in_flight + channel.deferred, 'unfinished message')} from the channel. ${await undoNote(data, {topic: channel.topic, channel: channel.channel}, 'delete')}`,
+async function remove(page, data) {
+  const [topic, channel] = page.names;
+  ask({
+    title: `Delete channel ${channel}`,
+    text: `This disconnects ${amount(data.channel.consumers, 'consumer')} and drops ${unfinished(data.channel)} from the channel. ${await undoNote(data, {topic, channel}, 'delete')}`,
     action: 'Delete',
-    dangerous: channel.channel
+    dangerous: channel,
+    run: async () => ({
+      outcome: await recreatable(page, {topic, channel}, `The unfinished messages of ${channel} were dropped`, () => change('channel/delete', {topic, channel})),
+      text: `Channel ${channel} was deleted.`, next: `topics/${path(topic)}`, gone: true
+    })
   });
-  if (sure) {
-    page.run(() => change('channel/delete', {topic: channel.topic, channel: channel.channel}),
-      {done: `Channel ${channel.channel} was deleted.`, next: `topics/${path(channel.topic)}`, gone: true});
-  }
 }

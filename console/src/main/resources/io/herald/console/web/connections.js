@@ -2,7 +2,8 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {count, rate} from './format.js';
-import {ask, change, filter, nodeLink, path, problems, query, time} from './parts.js';
+import {ask, button} from './forms.js';
+import {change, filter, nodeLink, path, problems, query, rows, time} from './parts.js';
 
 export const title = () => 'Connections';
 export const view = page => `connections?${query({filter: page.query.filter, topic: page.query.topic})}`;
@@ -15,7 +16,7 @@ export function draw(page, data) {
       <thead><tr><th>Client</th><th class="wide">Topics</th><th class="wide">Address</th><th class="wide">Node</th><th class="wide">TLS</th>
         <th class="n" title="Messages published per second">In</th><th class="n" title="Messages delivered per second">Out</th>
         <th class="n wide">Connected</th>${page.me.may_change ? html`<th aria-label="Actions"></th>` : nothing}</tr></thead>
-      <tbody>${data.connections.map(each => row(page, each))}</tbody></table></div>
+      ${rows(page, 'connections', data.connections, each => `${each.node}/${each.id}`, each => row(page, each))}</table></div>
       ${data.total > data.connections.length ? html`<p class="soft">These are the busiest ${data.connections.length} of ${count(data.total)}. Use the filter to find others.</p>` : nothing}`
       : html`<p class="soft">No connections${page.query.filter ? ` match “${page.query.filter}”` : ''}${data.problems.length ? ' on the nodes that responded' : ''}.</p>`}
     <p class="soft">An HTTP connection is listed once it has published or consumed, and only while it stays open.</p>`;
@@ -34,7 +35,7 @@ function row(page, each) {
     <td class="n">${each.traffic ? rate(each.traffic.published_per_second) : '–'}</td>
     <td class="n">${each.traffic ? rate(each.traffic.delivered_per_second) : '–'}</td>
     <td class="n wide">${time(each.connected_at)}</td>
-    ${page.me.may_change ? html`<td class="n"><button class="do" @click=${() => close(page, each)}>Close</button></td>` : nothing}</tr>`;
+    ${page.me.may_change ? html`<td class="n">${button('Close', () => close(each))}</td>` : nothing}</tr>`;
 }
 
 const link = (...names) => html`<a href=${`topics/${path(...names)}`}>${names.join('/')}</a>`;
@@ -44,10 +45,9 @@ const topics = each => html`
   ${each.topic ? html`<div>consumes ${link(each.topic, each.channel)}</div>` : nothing}
   ${each.has_more_topics ? html`<div class="soft">uses more topics</div>` : nothing}`;
 
-async function close(page, {id, node, client_id: client, remote_address: address}) {
-  const sure = await ask({
-    title: `Close the connection of ${client}`, action: 'Close the connection',
-    text: `The client at ${address} will probably reconnect. Its messages in flight are delivered again, and publishes that it has no reply for may or may not be stored.`
-  });
-  if (sure) page.run(() => change('connection/close', {id, node}), {done: `The connection of ${client} was closed.`});
-}
+const close = ({id, node, client_id: client, remote_address: address}) => ask({
+  title: `Close the connection of ${client}`,
+  text: `The client at ${address} will probably reconnect. Its messages in flight are delivered again, and publishes that it has no reply for may or may not be stored.`,
+  action: 'Close the connection',
+  run: async () => ({outcome: await change('connection/close', {id, node}), text: `The connection of ${client} was closed.`})
+});

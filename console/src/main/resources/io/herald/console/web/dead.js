@@ -1,11 +1,15 @@
 // Dead letters: a channel's list, grouped by reason, and the details on a message's page.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
+import {live} from './lib/lit-html/directives/live.js';
 import {count, plural} from './format.js';
-import {ask, call, change, contentFilter, entry, filterForm, messages, path, pollAgain, polled, query, time, unanswered} from './parts.js';
+import {ask, button} from './forms.js';
+import {call, change, contentFilter, entry, filterForm, messages, path, polled, query, rows, time, unanswered} from './parts.js';
 
 /** The most that a node redrives for one request. */
 const LIMIT = 10000;
+/** The most IDs that a node accepts in one request. */
+const IDS_MAX = 100;
 const REASONS_SHOWN = 10;
 
 /** Sends redrive requests one by one, and adds up the responses of all nodes. */
@@ -24,20 +28,18 @@ async function send(names, filters) {
   return sum;
 }
 
-async function redrive(page, names, filters) {
-  if (page.state.isRedriving) return; // two redrives at once could both publish the same message
-  page.state.isRedriving = true;
-  const outcome = await page.run(() => send(names, filters), {done: ({redriven, more}) => redriven
-    ? `${plural(redriven, 'message')} redriven to ${names.channel}.${more ? ' More remain.' : ''}`
-    : 'Nothing was redriven. The dead letters are already gone, or a consumer of the dead-letter topic has them.'});
-  page.state.isRedriving = false;
-  if (outcome) page.state.chosen = undefined;
-  pollAgain(page);
+async function redrive(names, filters) {
+  const outcome = await send(names, filters);
+  return {outcome, text: outcome.redriven
+    ? `${plural(outcome.redriven, 'message')} redriven to ${names.channel}.${outcome.more ? ' More remain.' : ''}`
+    : 'Nothing was redriven. The dead letters are already gone, or a consumer of the dead-letter topic has them.'};
 }
 
 /** Selects dead letters by ID, per node, because independent nodes can assign the same ID. */
-const byId = letters => [...new Set(letters.map(letter => letter.node))]
-  .map(node => ({node, id: letters.filter(letter => letter.node === node).map(letter => letter.dead_letter_id)}));
+const byId = letters => [...new Set(letters.map(letter => letter.node))].flatMap(node => {
+  const ids = letters.filter(letter => letter.node === node).map(letter => letter.dead_letter_id);
+  return Array.from({length: Math.ceil(ids.length / IDS_MAX)}, (_, i) => ({node, id: ids.slice(i * IDS_MAX, (i + 1) * IDS_MAX)}));
+});
 
 const idOf = letter => `${letter.node}/${letter.dead_letter_id}`;
 const chosenGroups = (counts, chosen) => counts.reasons.filter(group => chosen.reasons.has(group.reason));
@@ -79,57 +81,62 @@ function matching(page) {
   const warning = trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing;
   if (!counts.value) return trouble ? warning : html`<p class="soft late">Reading the dead letters…</p>`;
   if (!counts.value.total && counts.value.complete) {
-    if (query(filter)) return html`${warning}<p class="soft">No dead letters match.</p>`;
-    return html`${warning}<p class="soft">No dead letters. A message is dead-lettered when it reaches max-attempts, or when a consumer requests it.</p>`;
+    if (trouble) return warning;
+    if (query(filter)) return html`<p class="soft">No dead letters match.</p>`;
+    return html`<p class="soft">No dead letters. A message is dead-lettered when it reaches max-attempts, or when a consumer requests it.</p>`;
   }
   const tab = changes => `topics/${path(topic, channel)}?${query({tab: 'dead', ...filter, reason: only, ...changes})}`;
-  const chosen = page.state.chosen ??= {reasons: new Set(), letters: new Set()};
-  const list = listed.value?.messages ?? [];
+  // The selection spans the pages of the list. A redrive applies the filter, so another filter starts a new selection.
+  if (page.state.chosen?.filter !== query(filter)) page.state.chosen = {filter: query(filter), reasons: new Map(), letters: new Map()};
+  const {chosen} = page.state;
   return html`${warning}
-    ${page.me.may_change ? actions(page, names, counts.value, list, chosen, only) : nothing}
+    ${page.me.may_change ? actions(page, names, counts.value, chosen, only) : nothing}
     ${reasons(page, counts.value, chosen, tab)}
     <h2>${only.length ? html`Messages with the reason “${reasonText(reason)}” <a class="plain" href=${tab({reason: []})}>Show all reasons</a>` : 'Messages'}</h2>
     ${listed.value ? letters(page, names, listed.value, chosen, counts.value, tab) : nothing}`;
 }
 
-function checkbox(page, label, set, key, isImplied = false) {
+/** Adds an item to a selection, or removes it. */
+function checkbox(page, label, selection, key, item, isImplied = false) {
   const toggle = event => {
-    set[event.target.checked ? 'add' : 'delete'](key);
+    if (event.target.checked) selection.set(key, item);
+    else selection.delete(key);
     page.update();
   };
   return page.me.may_change
-    ? html`<input type="checkbox" aria-label=${label} .checked=${isImplied || set.has(key)} ?disabled=${isImplied} @change=${toggle}>` : nothing;
+    ? html`<input type="checkbox" aria-label=${label} .checked=${live(isImplied || selection.has(key))} ?disabled=${isImplied} @change=${toggle}>` : nothing;
 }
 
-function actions(page, names, counts, list, chosen, only) {
+function actions(page, names, counts, chosen, only) {
   const groups = chosenGroups(counts, chosen);
-  const singles = list.filter(letter => chosen.letters.has(idOf(letter)) && !isInGroups(letter, groups));
+  const singles = [...chosen.letters.values()].filter(letter => !isInGroups(letter, groups));
   const selected = groups.reduce((sum, group) => sum + group.count, singles.length);
-  const confirm = async (total, isExact, filters, one) => {
-    const amount = `${isExact ? '' : 'at least '}${plural(total, 'message')}`;
-    const given = await ask({
-      title: `Redrive ${amount} to ${names.channel}`,
-      text: `${total > LIMIT ? `One redrive moves at most ${count(LIMIT)} messages per node${groups.length > 1 ? ' and reason' : ''}. ` : ''
-      }They will be delivered immediately. To test your consumers first, redrive only one; it returns here if it fails again.`,
-      first: 'Redrive only one',
-      action: 'Redrive'
-    });
-    if (given) redrive(page, names, given.first ? await one() : filters);
+  const redriveAndClear = async filters => {
+    const result = await redrive(names, filters);
+    page.state.chosen = undefined;
+    return result;
   };
-  const oldest = reason => () => call(`view/peek?state=dead&${query({...names, reason, limit: 1})}`)
-    .then(found => byId(found.messages.slice(0, 1)), () => []);
+  const confirm = (total, isExact, filters, one) => ask({
+    title: `Redrive ${isExact ? '' : 'at least '}${plural(total, 'message')} to ${names.channel}`,
+    text: `${total > LIMIT ? `One redrive moves at most ${count(LIMIT)} messages per node${groups.length > 1 ? ' and reason' : ''}. ` : ''
+    }They will be delivered immediately. To test your consumers first, redrive only one; it returns here if it fails again.`,
+    first: 'Redrive only one',
+    action: 'Redrive',
+    run: async ({first}) => redriveAndClear(first ? await one() : filters)
+  });
+  const oldest = reason => async () => byId((await call(`view/peek?state=dead&${query({...names, reason, limit: 1})}`)).messages.slice(0, 1));
   const redriveSelected = () => {
     const filters = [...byId(singles), ...groups.map(group => ({reason: [group.reason]}))];
-    if (selected === 1 && !groups.length) redrive(page, names, filters);
-    else confirm(selected, counts.complete || !groups.length, filters, singles.length ? () => byId(singles.slice(0, 1)) : oldest([groups[0].reason]));
+    return selected === 1 && !groups.length ? redriveAndClear(filters)
+      : confirm(selected, counts.complete || !groups.length, filters, singles.length ? () => byId(singles.slice(0, 1)) : oldest([groups[0].reason]));
   };
   const redriveAll = async () => {
-    const all = only.length ? await page.run(() => call(`view/reasons?${query({...names, reason: only})}`)) : counts;
-    if (all) confirm(all.total, all.complete, [{reason: only}], oldest(only));
+    const all = only.length ? await call(`view/reasons?${query({...names, reason: only})}`) : counts;
+    confirm(all.total, all.complete && !unanswered(all), [{reason: only}], oldest(only));
   };
   return html`<div class="bar">
-    <button class="do ${selected ? 'main' : ''}" ?disabled=${!selected} @click=${redriveSelected}>Redrive ${selected ? `${count(selected)} ` : ''}selected</button>
-    <button class="do" @click=${redriveAll}>Redrive all ${only.length || query(contentFilter(page)) ? 'matching ' : ''}to ${names.channel}</button>
+    ${button(`Redrive ${selected ? `${count(selected)} ` : ''}selected`, redriveSelected, {kind: selected ? 'main' : '', disabled: !selected})}
+    ${button(`Redrive all ${only.length || query(contentFilter(page)) ? 'matching ' : ''}to ${names.channel}`, redriveAll)}
     <span class="soft">Select whole reasons or single messages.</span></div>`;
 }
 
@@ -141,23 +148,28 @@ function reasons(page, counts, chosen, tab) {
   };
   return html`<table class="reasons">
     <thead><tr><th>Reason</th><th class="n">Messages</th><th class="n">Latest</th></tr></thead>
-    <tbody>${shown.map(({reason, count: n, last_at}) => html`<tr>
-      <td class="name">${checkbox(page, `Select reason ${reasonText(reason)}`, chosen.reasons, reason)}<a href=${tab({reason: [reason]})}
+    ${rows(page, 'reasons', shown, group => group.reason, ({reason, count: n, last_at}) => html`<tr>
+      <td class="name">${checkbox(page, `Select reason ${reasonText(reason)}`, chosen.reasons, reason, reason)}<a href=${tab({reason: [reason]})}
         aria-current=${page.query.reason === reason ? 'true' : nothing}>${reasonText(reason)}</a></td>
       <td class="n">${count(n)}</td>
-      <td class="n">${time(last_at)}</td></tr>`)}</tbody></table>
+      <td class="n">${time(last_at)}</td></tr>`)}</table>
     ${shown.length < counts.reasons.length ? html`<p><button class="do" @click=${showAll}>Show ${plural(counts.reasons.length - shown.length, 'more reason')}</button></p>` : nothing}
     ${counts.other ? html`<p class="soft">There are too many distinct reasons to list. Not shown: ${plural(counts.other, 'message')}.</p>` : nothing}
     ${counts.complete ? nothing : html`<p class="notice">These counts cover only the oldest ${plural(counts.total, 'dead letter')}.</p>`}`;
 }
 
 function letters(page, names, {messages: list, skip, next}, chosen, counts, tab) {
+  const redriveOne = async letter => {
+    const result = await redrive(names, byId([letter]));
+    chosen.letters.delete(idOf(letter));
+    return result;
+  };
   return html`
     ${list.length ? messages(page, names.topic, list, {
-      before: letter => checkbox(page, `Select message ${letter.id}`, chosen.letters, idOf(letter), isInGroups(letter, chosenGroups(counts, chosen))),
+      before: letter => checkbox(page, `Select message ${letter.id}`, chosen.letters, idOf(letter), letter, isInGroups(letter, chosenGroups(counts, chosen))),
       link: letter => `messages/${path(counts.dead_letter_topic, letter.dead_letter_id)}`, // the original may no longer be retained
       where: ['Dead-lettered', letter => html`${time(letter.dead_lettered_at)} <span class="soft">${reasonText(letter.reason)}, ${plural(letter.attempts, 'attempt')}</span>`],
-      more: letter => page.me.may_change ? html`<button class="do" @click=${() => redrive(page, names, byId([letter]))}>Redrive</button>` : nothing
+      more: letter => page.me.may_change ? button('Redrive', () => redriveOne(letter)) : nothing
     }) : html`<p class="soft">${next ? 'None in this part of the dead-letter topic.' : 'No more messages.'}</p>`}
     ${skip || next ? html`<div class="pages">
       ${skip ? html`<a class="do" href=${tab({})}>First page</a>` : nothing}
@@ -166,7 +178,7 @@ function letters(page, names, {messages: list, skip, next}, chosen, counts, tab)
 
 /** Why a message was dead-lettered, on the page of the original message or of the dead letter. */
 export function failures(page, message) {
-  const own = parsed(message);
+  const own = deadLetterIn(message);
   return [
     own ? ownFailure(page, message, own) : nothing,
     message.channels.filter(each => each.state === 'dead_lettered').map(each => channelFailure(page, message, each.channel))
@@ -174,7 +186,7 @@ export function failures(page, message) {
 }
 
 /** The body of a dead letter. Clients can imitate one, but their messages have a publisher. */
-function parsed(message) {
+export function deadLetterIn(message) {
   if (message.published_by !== 'unknown' || message.only_for) return undefined;
   try {
     const letter = JSON.parse(message.body);
@@ -217,5 +229,5 @@ const failure = (page, names, letter, note, more) => html`<section class="failur
     ${entry('Reason', reasonText(letter.reason))} ${entry('Attempts', count(letter.attempts))} ${entry('At', time(letter.dead_lettered_at))} ${more}
   </dl>` : nothing}
   ${note ? html`<p class="soft">${note}</p>` : page.me.may_change
-    ? html`<p><button class="do main" @click=${() => redrive(page, names, byId([letter]))}>Redrive to ${names.channel}</button></p>` : nothing}
+    ? html`<p>${button(`Redrive to ${names.channel}`, () => redrive(names, byId([letter])), {kind: 'main'})}</p>` : nothing}
 </section>`;

@@ -57,3 +57,19 @@ export const local = date => new Date(date - date.getTimezoneOffset() * 60e3).to
 export function plural(n, thing) {
   return `${count(n)} ${thing}${n === 1 ? '' : 's'}`;
 }
+
+/** The name of the user's time zone. */
+export const zone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
+
+/** A time with its date and zone, which is the user's unless the browser knows the given one. */
+export function exact(date, timeZone) {
+  const style = {year: 'numeric', month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23', timeZoneName: 'short'};
+  try {
+    return date.toLocaleString([], {...style, timeZone});
+  } catch {
+    return date.toLocaleString([], style);
+  }
+}
+
+/** The last nanosecond of a time's second, so that a range includes the messages that are displayed with that second. */
+export const endOfSecond = date => date.toISOString().replace(/\.\d+Z$/, '.999999999Z');

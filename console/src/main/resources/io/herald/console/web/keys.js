@@ -1,10 +1,10 @@
 // The keys of an ordered channel: counters, a notice when keys are stuck, and the busiest keys.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {repeat} from './lib/lit-html/directives/repeat.js';
 import {count, plural} from './format.js';
+import {ask, button} from './forms.js';
 import {STATES} from './message.js';
-import {call, change, cluster, entry, nodeLink, path, pollAgain, polled, query, time, unanswered} from './parts.js';
+import {call, change, cluster, entry, nodeLink, path, polled, query, rows, time, total, unanswered} from './parts.js';
 
 const isByPartition = channel => channel.order_by === 'partition';
 const unit = channel => isByPartition(channel) ? 'partition' : 'key';
@@ -14,8 +14,8 @@ const keyName = key => key.key ? html`key <b>${key.key}</b>` : `partition ${key.
 
 /** The counters of an ordered channel. In partition order, nothing is read ahead, so all waiting messages wait for their turn. */
 export const orderStats = channel => !channel.order_by ? nothing : [
-  isByPartition(channel) ? nothing : [entry('Active keys', count(channel.active_keys)), entry('Waiting for key', count(channel.waiting_for_key))],
-  entry(`Blocked ${unit(channel)}s`, count(channel.blocked_keys))
+  isByPartition(channel) ? nothing : [entry('Active keys', total(channel.active_keys)), entry('Waiting for key', total(channel.waiting_for_key))],
+  entry(`Blocked ${unit(channel)}s`, total(channel.blocked_keys))
 ];
 
 /** Explains why messages are waiting although consumers may be idle, and names the key and message that they wait for. */
@@ -39,13 +39,19 @@ export function orderNotice(page, channel) {
       A blocked ${unit(channel)} delivers nothing until you retry or skip its failed message. ${tab('Retry or skip')}</p></section>` : nothing}`;
 }
 
-async function unblock(page, {topic, channel}, action, key) {
-  await page.run(() => change('channel/unblock', {topic, channel, action, id: key?.id, node: key?.node}), {done: outcome => {
-    const total = Object.values(outcome.answers).reduce((sum, answer) => sum + answer.unblocked, 0);
-    return `${plural(total, 'message')} ${action === 'retry' ? 'will be redelivered' : 'dead-lettered'}.`;
-  }});
-  pollAgain(page);
+async function unblock({topic, channel}, action, key) {
+  const outcome = await change('channel/unblock', {topic, channel, action, id: key?.id, node: key?.node});
+  const unblocked = Object.values(outcome.answers).reduce((sum, answer) => sum + answer.unblocked, 0);
+  return {outcome, text: `${plural(unblocked, 'message')} ${action === 'retry' ? 'will be redelivered' : 'dead-lettered'}.`};
 }
+
+const skip = (channel, key) => ask({
+  title: key ? 'Skip a blocked message' : 'Skip all blocked messages',
+  text: key ? `Message ${key.id} will be dead-lettered, and ${channel.channel} will deliver the messages behind it.`
+    : `They will be dead-lettered, and ${channel.channel} will deliver the messages behind them.`,
+  action: 'Skip',
+  run: () => unblock(channel, 'skip', key)
+});
 
 /** The table of the busiest keys. */
 export function keys(page, channel) {
@@ -54,10 +60,10 @@ export function keys(page, channel) {
   const trouble = failure?.message ?? unanswered(value);
   const warning = trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing;
   if (!value) return trouble ? warning : html`<p class="soft late">Reading the keys…</p>`;
-  if (!value.keys.length) return html`${warning}<p class="soft">No ${unit(channel)} has an active message.</p>`;
+  if (!value.keys.length) return trouble ? warning : html`<p class="soft">No ${unit(channel)} has an active message.</p>`;
   const buttons = (key, suffix) => html`
-    <button class="do" @click=${() => unblock(page, channel, 'retry', key)}>Retry${suffix}</button>
-    <button class="do danger" @click=${() => unblock(page, channel, 'skip', key)}>Skip${suffix}</button>`;
+    ${button(`Retry${suffix}`, () => unblock(channel, 'retry', key))}
+    ${button(`Skip${suffix}`, () => skip(channel, key), {kind: 'danger'})}`;
   const byKey = cell => isByPartition(channel) ? nothing : cell;
   const byNode = cell => cluster.hasIndependentNodes ? cell : nothing;
   return html`${warning}
@@ -65,7 +71,7 @@ export function keys(page, channel) {
     <div class="scroll"><table class="keys">
       <thead><tr>${byKey(html`<th>Key</th>`)}${byNode(html`<th>Node</th>`)}<th class="n">Partition</th>${byKey(html`<th class="n">Waiting</th>`)}
         <th>Active message</th><th>State</th><th class="n wide">Attempts</th><th></th></tr></thead>
-      <tbody>${repeat(value.keys, key => `${key.node}/${key.id}`, key => html`<tr>
+      ${rows(page, 'keys', value.keys, key => `${key.node}/${key.id}`, key => html`<tr>
         ${byKey(html`<td class="name">${key.key}${key.at_limit ? html`<span class="mark urgent">at the limit</span>` : nothing}</td>`)}
         ${byNode(html`<td>${nodeLink(key.node)}</td>`)}
         <td class="n">${key.partition}</td>
@@ -74,6 +80,6 @@ export function keys(page, channel) {
         <td class="name"><span class=${key.state === 'blocked' ? 'urgent' : ''}>${key.state === 'blocked' ? 'blocked' : STATES[key.state]}</span>
           <span class="soft">${key.client_id ? `to ${key.client_id}` : key.deferred_until ? html`until ${time(key.deferred_until)}` : nothing} ${key.reason}</span></td>
         <td class="n wide">${key.attempts ?? '–'}</td>
-        <td class="n">${page.me.may_change && key.state === 'blocked' ? buttons(key, '') : nothing}</td></tr>`)}</tbody></table></div>
+        <td class="n">${page.me.may_change && key.state === 'blocked' ? buttons(key, '') : nothing}</td></tr>`)}</table></div>
     ${value.active_keys > value.keys.length ? html`<p class="soft">These are the busiest ${value.keys.length} of ${plural(value.active_keys, unit(channel))}.</p>` : nothing}`;
 }

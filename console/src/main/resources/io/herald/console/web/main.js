@@ -1,8 +1,10 @@
 // The frame around all pages: navigation, the live stream, search, login.
 
 import {html, nothing, render} from './lib/lit-html/lit-html.js';
+import {keyed} from './lib/lit-html/directives/keyed.js';
 import {moment} from './format.js';
-import {call, cluster, missed, named, nameIn, names, nodeName, path, problems, query, warningsOf} from './parts.js';
+import {button, form, frame} from './forms.js';
+import {call, cluster, missed, named, nameIn, names, nodeName, path, pollAgain, problems, query, warningsOf} from './parts.js';
 import * as overview from './overview.js';
 import * as topics from './topics.js';
 import * as topic from './topic.js';
@@ -33,7 +35,7 @@ const PAGES = [
 
 const BASE = new URL(document.baseURI).pathname;
 
-let me = {may_read: false, may_change: false, known: false, name: '', node: ''};
+let me = {may_monitor: true, may_read: false, may_change: false, known: false, name: '', node: ''};
 let page;
 let stream;
 let problem = ''; // why the page is not updating; 'login' if the user must log in first
@@ -62,24 +64,24 @@ function open(known) {
   const names = pattern ? path.match(pattern).slice(1).map(nameIn) : [];
   const parameters = Object.fromEntries(new URLSearchParams(location.search));
   const isSame = page && page.path === path;
+  const state = isSame ? page.state : known?.state ?? {};
   page = {
     path,
     module,
     names,
     query: parameters,
     get me() { return me; },
-    state: isSame ? page.state : known?.state ?? {},
+    state,
     answer: isSame ? page.answer : known?.answer,
     answeredAt: isSame ? page.answeredAt : known?.answeredAt,
     sorting: {sort: parameters.sort, descending: parameters.descending === 'true'},
     update: show,
     go: changes => {
+      if (page.state !== state) return; // the user has left
       const next = query({...page.query, ...changes});
       navigate(page.path + (next ? `?${next}` : ''), true);
     },
-    refresh: listen,
-    login: askForToken,
-    run
+    login: askForToken
   };
   if (!isSame) {
     notice = undefined;
@@ -94,7 +96,7 @@ function open(known) {
 function listen() {
   stream?.close();
   stream = undefined;
-  if (!page.module || document.hidden || problem === 'login') return;
+  if (!page.module || document.hidden || problem === 'login' || !me.may_monitor) return;
   const asked = page;
   lastEventAt = Date.now();
   const view = page.module.view(page);
@@ -148,35 +150,28 @@ function rejected(rejection) {
     stream = undefined;
   }
   if (rejection.status >= 400 && rejection.status < 500) page.answer = undefined; // the data no longer applies
+  if (rejection.status === 401) left.clear();
   show();
 }
 
-/**
- * Runs a change, then shows its effect, or why it was rejected.
- *
- * @param done a success message, if the page does not show the effect, or a function that builds one
- * @param next the page to open afterward
- * @param gone whether the change deletes the subject of this page
- */
-async function run(action, {done, next, gone = false} = {}) {
-  notice = undefined;
-  const slow = setTimeout(() => document.querySelector('dialog') || notify('Waiting for the nodes…'), 700);
-  try {
-    const outcome = await action();
-    const undone = missed(outcome?.problems);
-    if (next === undefined) listen();
-    else navigate(next, gone);
-    const result = undone ? `Failed on some nodes: ${undone}` : typeof done === 'function' ? done(outcome) : done;
-    notify([result, ...warningsOf(outcome).map(warning => `Warning: ${warning}`)].filter(Boolean).join(' '), Boolean(undone));
-    return outcome;
-  } catch (failure) {
-    notify(failure.message, !failure.isCanceled);
-    if (failure.status === 401) rejected(failure);
-    return undefined;
-  } finally {
-    clearTimeout(slow);
-  }
+/** Shows the result of an action, and its effect on the page. */
+function report(result) {
+  if (!result) return notify();
+  const {outcome, text, next, gone} = result;
+  const failed = missed(outcome?.problems);
+  pollAgain(page);
+  if (next === undefined) listen();
+  else navigate(next, gone);
+  const warnings = warningsOf(outcome).map(warning => `Warning: ${warning}`);
+  notify([failed ? `Failed on some nodes: ${failed}` : text, ...warnings].filter(Boolean).join(' '), Boolean(failed));
 }
+
+function fail(failure) {
+  notify(failure.message, !failure.isCanceled);
+  if (failure.status === 401) rejected(failure);
+}
+
+Object.assign(frame, {notify, report, fail, named});
 
 /** Shows a change's result until the next change, or until the user leaves the page. */
 function notify(text, bad = false) {
@@ -186,6 +181,7 @@ function notify(text, bad = false) {
 
 function show() {
   const login = problem === 'login';
+  cluster.problems = page.answer?.problems ?? [];
   const isOld = page.answer && (problem || Date.now() - page.answeredAt > SILENCE_MAX);
   render(html`
     <header class="top">
@@ -198,12 +194,17 @@ function show() {
       <button class="find" @click=${find}>Press / to search</button>
       ${me.name && !login ? html`<span class="soft">${me.name}</span>` : nothing}
       ${me.guest && me.token_file && !login ? html`<button class="do" @click=${askForToken}>Log in</button>` : nothing}
-      ${me.known && !login ? html`<button class="do" @click=${logout}>Log out</button>` : nothing}
+      ${me.known && !login ? button('Log out', logOut) : nothing}
     </header>
-    <main class=${isOld ? 'old' : ''}>${login ? loginForm() : page.module ? page.module.draw(page, page.answer) : html`
-      <h1>Page not found</h1><p><a href="">Overview</a></p>`}
-      ${login || problem || page.answer || !page.module ? nothing : html`<p class="soft late">Waiting for the nodes…</p>`}</main>
+    <main class=${isOld ? 'old' : ''}>${login ? loginForm() : keyed(page.state, content())}</main>
     ${notices(login)}`, document.body);
+}
+
+function content() {
+  if (!me.may_monitor) return NO_ROLE;
+  if (!page.module) return html`<h1>Page not found</h1><p><a href="">Overview</a></p>`;
+  return html`${page.module.draw(page, page.answer)}
+    ${problem || page.answer ? nothing : html`<p class="soft late">Waiting for the nodes…</p>`}`;
 }
 
 /** Notices overlay the page, so that nothing moves under the pointer. */
@@ -212,7 +213,7 @@ const notices = login => html`<div class="notices">
     certificate gives you access here, but the console cannot forward it to the other nodes. Open their consoles directly.
     <button class="do" @click=${() => { isNoticeDismissed = true; show(); }}>Close</button></div>` : nothing}
   ${login || page.module === overview ? nothing : problems(page.answer?.problems)}
-  ${problem && !login ? html`<div class="broken" role="alert">${named(problem)}${
+  ${problem && !login && me.may_monitor ? html`<div class="broken" role="alert">${named(problem)}${
     page.answer ? ` Showing data from ${moment(new Date(page.answeredAt))}.` : nothing}</div>` : nothing}
   ${notice ? html`<div class=${notice.bad ? 'broken' : 'note'} role=${notice.bad ? 'alert' : 'status'}>${named(notice.text)}
     <button class="do" @click=${() => notify()}>Close</button></div>` : nothing}</div>`;
@@ -223,28 +224,36 @@ const loginForm = () => html`
     admin token. Print it on the node with <code>cat ${me.token_file}</code>, or with
     <code>docker exec CONTAINER cat ${me.token_file}</code>.</p>`
     : html`<p>This node requires a token. Create one with <code>herald token NAME --roles read --file FILE</code>.</p>`}
-  <form class="row" @submit=${async event => {
-    event.preventDefault();
-    try {
-      await call('login', {method: 'POST', body: event.target.elements.token.value});
-      problem = '';
-      notice = undefined;
-      await identify();
-      start();
-    } catch (failure) {
-      event.target.elements.token.setCustomValidity(failure.status === 401 ? 'Unknown token.' : failure.message);
-      event.target.reportValidity();
-    }
-  }}>
-    <input name="token" type="password" aria-label="Token" placeholder="Token" autofocus
-      @input=${event => event.target.setCustomValidity('')}>
-    <button class="do main">Log in</button>
-  </form>`;
+  ${form('login', html`<input name="token" type="password" aria-label="Token" placeholder="Token" autofocus required>
+    <button class="do main">Log in</button>`, logIn)}`;
 
-async function logout() {
-  await call('logout', {method: 'POST'});
+async function logIn({token}) {
+  await call('login', {method: 'POST', body: token}).catch(failure => {
+    throw failure.status === 401 ? new Error('Unknown token.') : failure;
+  });
+  await identify();
+  problem = '';
+  forget();
+}
+
+async function logOut() {
+  await call('logout', {method: 'POST'}).catch(failure => {
+    throw new Error(`You are still logged in. ${failure.message}`);
+  });
   location.reload();
 }
+
+/** Drops everything that was shown to the previous user. */
+function forget() {
+  left.clear();
+  document.querySelectorAll('dialog').forEach(dialog => dialog.close());
+  page = undefined;
+  open();
+}
+
+const NO_ROLE = html`<h1>No access to the console</h1>
+  <p>Your roles allow you to publish or consume, but not to view anything. The console needs the <code>monitor</code>,
+    <code>read</code> or <code>admin</code> role.</p>`;
 
 /** Opens a page of the console. */
 function navigate(target, replace) {
@@ -328,7 +337,7 @@ function find() {
     }
   };
   draw('');
-  dialog.addEventListener('cancel', end);
+  dialog.addEventListener('close', end);
   dialog.addEventListener('click', click => click.target === dialog && end());
   document.body.append(dialog);
   dialog.showModal();
@@ -353,11 +362,19 @@ document.addEventListener('keydown', event => {
 
 addEventListener('popstate', restorePage);
 document.addEventListener('visibilitychange', start);
+addEventListener('focus', () => identify().catch(() => {})); // the stream reports failures
+
+// The browser may keep the whole document for its Back button, and show it after the user has changed.
+addEventListener('pagehide', () => { document.body.hidden = true; });
+addEventListener('pageshow', event => event.persisted && location.reload());
+
+const rightsOf = user => JSON.stringify([user.name, user.known, user.guest, user.limited, user.may_monitor, user.may_read, user.may_change]);
 
 /** Checks who is logged in, because a different user may have logged in from another window. */
 async function identify() {
   const now = await call('view/me');
   if (me.version && me.version !== now.version) location.reload(); // the node has been upgraded
+  const isAnother = Boolean(me.version) && rightsOf(me) !== rightsOf(now);
   me = now;
   Object.assign(names, me.names);
   cluster.hasIndependentNodes = me.has_independent_nodes;
@@ -365,6 +382,8 @@ async function identify() {
     problem = '';
     listen();
   }
+  if (isAnother) forget();
+  else if (!me.may_monitor) listen(); // closes the stream
   show();
 }
 

@@ -1,9 +1,11 @@
 // One message and its timeline.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {failures} from './dead.js';
-import {duration, plural} from './format.js';
-import {ask, body, change, entry, headerParameters, path, query} from './parts.js';
+import {deadLetterIn, failures} from './dead.js';
+import {duration, exact, plural} from './format.js';
+import {button} from './forms.js';
+import {body, change, entry, path, query} from './parts.js';
+import {publishAgain} from './publish.js';
 
 export const STATES = {
   waiting: 'waiting for a consumer', fetching: 'being read for a consumer', in_flight: 'in flight',
@@ -32,6 +34,7 @@ export function draw(page, data) {
     <h1>Message ${id}</h1>
     <dl class="facts">
       ${entry('Topic', html`<a href=${`topics/${path(topic)}`}>${topic}</a>`)}
+      ${entry('Published', exact(new Date(data.published_at)))}
       ${entry('Partition', data.partition)} ${entry('Offset', data.offset)} ${entry('Size', `${data.size} B`)}
       ${data.publisher_client_id ? entry('Client ID', data.publisher_client_id) : nothing}
       ${data.publisher_identity ? entry('Identity', data.publisher_identity) : nothing}
@@ -45,22 +48,23 @@ export function draw(page, data) {
       ${data.channels.filter(channel => channel.state !== 'other_channel').flatMap(channel => steps(topic, channel)).sort((a, b) => when(a) - when(b)).map(step => event(step, published))}
     </ol>
     ${isTraced || !page.me.may_change ? nothing : html`<p class="soft">Only the last state is known, because this message was not traced.
-      <button class="do" @click=${() => page.run(() => change('message/trace/enable', {topic}), {done: `Tracing is enabled for new messages in ${topic}.`})}>Trace new messages in ${topic}</button></p>`}
+      ${button(`Trace new messages in ${topic}`, () => trace(topic))}</p>`}
     ${data.headers ? html`<h2>Headers</h2>
     <dl class="facts">${Object.entries(data.headers).map(([name, text]) => entry(name, text))}</dl>` : nothing}
     <h2>Body</h2>
     <div class="open">${body(data)}</div>
-    ${data.body_truncated || !page.me.may_change ? nothing : html`<p><button class="do" @click=${() => again(page, topic, data)}>Publish again</button></p>`}`;
+    ${data.body_truncated || !page.me.may_change ? nothing : html`<p>${again(topic, data)}</p>`}`;
 }
 
-async function again(page, topic, {key, headers, body: text, body_encoding: encoding}) {
-  const sure = await ask({
-    title: 'Publish this message again', action: 'Publish',
-    text: `All channels of ${topic} will receive a new message with the same ${new Intl.ListFormat('en').format(['body', key && 'key', headers && 'headers'].filter(Boolean))}.`
-  });
-  const copy = encoding === 'base64' ? Uint8Array.from(atob(text), each => each.charCodeAt(0)) : text;
-  if (sure) page.run(() => change('pub', {topic, key, ...headerParameters(Object.entries(headers ?? {}))}, {body: copy}), {done: 'The message was published again.'});
+/** A dead letter is only an envelope, so its original message is published instead. */
+function again(topic, message) {
+  const letter = deadLetterIn(message);
+  if (!letter) return button('Publish again', () => publishAgain(topic, message));
+  const original = {key: letter.key, headers: message.headers, body: letter.body ?? letter.body_base64, body_encoding: 'body' in letter ? 'utf-8' : 'base64'};
+  return button('Publish again', () => publishAgain((letter.first ?? letter).topic, original, 'the original message'));
 }
+
+const trace = async topic => ({outcome: await change('message/trace/enable', {topic}), text: `Tracing is enabled for new messages in ${topic}.`});
 
 const when = step => step.at ? new Date(step.at).getTime() : Infinity;
 
@@ -80,7 +84,7 @@ function steps(topic, channel) {
       at: channel.since || channel.ended_at || (channel.finished_at !== 'unknown' && channel.finished_at) || undefined,
       good: channel.state === 'finished',
       bad: FAILED.includes(channel.state),
-      text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${new Date(channel.deferred_until).toLocaleString()}` : ''}${details(channel)}`
+      text: html`${link}: ${STATES[channel.state] || channel.state}${channel.client_id ? ` (${channel.client_id} at ${channel.remote_address})` : ''}${channel.attempts ? `, ${plural(channel.attempts, 'attempt')}` : ''}${channel.deferred_until ? ` until ${exact(new Date(channel.deferred_until))}` : ''}${details(channel)}`
     });
   }
   return events;

@@ -1,9 +1,9 @@
 // All nodes of the cluster, nsqds that have registered, and the Raft groups of a replicated store.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {bytes, count, duration, plural, rate} from './format.js';
-import {ask, change, nodeLink} from './parts.js';
-import {drain} from './node.js';
+import {bytes, count, duration, plural} from './format.js';
+import {ask, button} from './forms.js';
+import {change, known, nodeLink, nodeName, rows, total, totalRate} from './parts.js';
 
 const REPLICATION_FACTOR = 3;
 
@@ -24,24 +24,24 @@ export function draw(page, data) {
   return html`<div class="title"><h1>Nodes</h1>
       ${data.members.length > 1 && data.cluster ? html`<span class="soft">Cluster ${data.cluster}</span>` : nothing}
       ${data.backup ? html`<span class="soft">Last backup ${duration(data.backup.age_ms)} ago</span>` : nothing}
-      ${mayChange && data.groups.some(needsRecovery) ? html`<div class="actions">${recoverButton(page, data)}</div>` : nothing}</div>
+      ${mayChange && data.groups.some(needsRecovery) ? html`<div class="actions">${recoverButton(data)}</div>` : nothing}</div>
     ${data.alerts.map(alert => html`<p class="failure alert">${alert}</p>`)}
     <div class="scroll"><table aria-label="Nodes">
       <thead><tr><th>Node</th><th>Status</th>${isReplicated ? html`<th>Raft groups</th>` : nothing}
         <th class="n">Published</th><th class="n wide">Waiting</th><th class="n wide">Partitions</th><th class="n wide">Load</th>
         <th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Uptime</th><th class="n wide">Version</th><th></th></tr></thead>
-      <tbody>${rows(data).map(row => html`<tr>
+      ${rows(page, 'nodes', joined(data), row => row.member?.address || row.member?.http_address || row.node.node, row => html`<tr>
         <td class="name">${row.node ? nodeLink(row.node.node) : nameOf(data, row.member.address)}
           <div class="soft">${[row.member?.address, row.stored?.zone].filter(Boolean).join(', ')}</div></td>
         <td class=${row.node?.health === 'OK' && row.member?.reachable !== false ? '' : 'urgent'}>${status(data, row)}</td>
         ${isReplicated ? html`<td>${row.groups.map(group => badge(group, row.member.address, group.number))}</td>` : nothing}
         ${counters(row)}
-        <td class="n">${mayChange ? actions(page, data, row) : nothing}</td></tr>`)}</tbody></table></div>
+        <td class="n">${mayChange ? actions(data, row) : nothing}</td></tr>`)}</table></div>
     ${isReplicated ? groupTable(data) : nothing}`;
 }
 
 /** Joins each member with its statistics (node) and its state in the replicated store. An nsqd has only statistics. */
-const rows = data => [
+const joined = data => [
   ...data.members.map(member => ({
     member,
     node: data.nodes.find(node => node.node === member.http_address),
@@ -68,35 +68,36 @@ function status(data, {member, node, stored, groups}) {
   return `${contact}${silence}${plan}${plan && isDone ? ', no replicas left' : ''}`;
 }
 
-const known = value => value >= 0 ? count(value) : '–';
-
 const counters = ({member, node}) => html`
-  <td class="n">${node ? rate(node.published_per_second) : '–'}</td>
-  <td class="n wide">${known(node?.waiting)}</td>
+  <td class="n">${node ? totalRate(node.published_per_second, node.node) : '–'}</td>
+  <td class="n wide">${node ? total(node.waiting, node.node) : '–'}</td>
   <td class="n wide">${known(member?.partitions)}</td>
   <td class="n wide">${known(member?.load)}</td>
-  <td class="n wide">${node?.herald ? count(node.connections) : '–'}</td>
+  <td class="n wide">${known(node?.connections)}</td>
   <td class="n ${node?.disk.free_bytes < 2 * node?.disk.min_free_bytes ? 'urgent' : ''}">${node?.disk.free_bytes ? bytes(node.disk.free_bytes) : '–'}</td>
   <td class="n wide">${node ? duration(Date.now() - node.start_time * 1000) : '–'}</td>
   <td class="n wide">${member ? member.version || '–' : node.herald ? '–' : `nsqd ${node.version}`}</td>`;
 
+/** The actions for the member with this HTTP address. */
+export const actionsFor = (data, address) => joined(data).filter(row => row.member?.http_address === address).map(row => actions(data, row));
+
 /** Offers only what can succeed: a removal needs a quorum, and enough other nodes. */
-function actions(page, data, {member, node, stored, groups}) {
+function actions(data, {member, node, stored, groups}) {
   if (!member) return nothing;
   const isBlocked = data.groups.some(group => group.problem && (!group.has_messages || groups.includes(group)));
-  if (isBlocked && stored && !stored.responsive) return recoverButton(page, data);
+  if (isBlocked && stored && !stored.responsive) return recoverButton(data);
   const isSpare = data.store_nodes.filter(other => other !== stored && other.responsive && other.state !== 'leaving').length >= REPLICATION_FACTOR;
-  if (stored && !isSpare && !member.reachable) return html`<span class="soft">Restart it, or add a node</span>`;
+  if (stored && !isSpare && !member.reachable) return html`<span class="soft">Restart it, or add a node to replace it</span>`;
   const mayRemove = stored ? isSpare && !isBlocked && stored.state !== 'leaving' : !member.reachable;
-  return html`${node ? html`<button class="do" @click=${() => drain(page, node.node)}>Drain</button>` : nothing}
-    ${mayRemove ? html`<button class="do danger" @click=${() => remove(page, member, stored)}>Remove</button>` : nothing}
-    ${stored?.state === 'leaving' ? html`<button class="do" @click=${() => keep(page, member)}>Cancel removal</button>` : nothing}`;
+  return html`${node ? button('Drain', () => drain(node.node)) : nothing}
+    ${mayRemove ? button('Remove', () => remove(member, stored), {kind: 'danger'}) : nothing}
+    ${stored?.state === 'leaving' ? button('Cancel removal', () => keep(member)) : nothing}`;
 }
 
 /** A group that has just been recovered is also unavailable, but only waits for its second replica. */
 const needsRecovery = group => group.problem && !group.leader && (group.replicas.length > 1 || !group.replicas[0]?.online);
 
-const recoverButton = (page, data) => html`<button class="do danger" @click=${() => recover(page, data)}>Recover…</button>`;
+const recoverButton = data => button('Recover…', () => recover(data), {kind: 'danger'});
 
 function badge(group, address, label) {
   const replica = group.replicas.find(each => each.address === address);
@@ -129,30 +130,38 @@ const groupTable = data => html`<h2>Raft groups</h2><div class="scroll"><table a
     <td class="n">${group.has_messages ? bytes(group.bytes) : '–'}</td>
     <td class="n wide">${report(data, group, group.leader)?.term ?? '–'}</td></tr>`)}</tbody></table></div>`;
 
-async function remove(page, member, stored) {
+export const drain = name => ask({
+  title: `Stop node ${nodeName(name)}`,
+  text: 'The node stops accepting messages and shuts down. Its clients move to other nodes.',
+  fields: html`<label><input type="checkbox" name="until" value="empty" checked> First wait until consumers have finished all its messages</label>`,
+  action: 'Drain and stop',
+  dangerous: nodeName(name),
+  run: async ({until}) => ({outcome: await change('cluster/drain', {node: name, until}), text: `Node ${nodeName(name)} is draining and will then stop.`})
+});
+
+function remove(member, stored) {
   const name = member.name || member.address;
-  const sure = await ask({
+  ask({
     title: `Remove node ${name}`,
     text: !stored ? 'The node is removed from all lists, and reappears if it ever comes back. The messages on its disk are not deleted.'
       : `${member.reachable ? 'Its replicas move to other nodes. Stop it once it has no replicas left.' : 'Its replicas are rebuilt on other nodes.'
       } It can only rejoin with an empty data directory.`,
     action: 'Remove',
-    dangerous: name
+    dangerous: name,
+    run: async () => ({outcome: await change('cluster/remove', {node: member.address || name}), next: 'nodes', gone: true})
   });
-  if (sure) page.run(() => change('cluster/remove', {node: member.address || name}));
 }
 
-const keep = (page, member) => page.run(() => change('cluster/removal/cancel', {node: member.address}));
+const keep = async member => ({outcome: await change('cluster/removal/cancel', {node: member.address})});
 
 /** Shows the result of a dry run, and recovers only if the user confirms it. */
-async function recover(page, data) {
+async function recover(data) {
   const silent = data.store_nodes.filter(node => !node.responsive).map(node => node.address);
   const lost = silent.join(',');
-  const dryRun = await page.run(() => change('cluster/recover', {lost}));
-  if (!dryRun) return;
+  const dryRun = await change('cluster/recover', {lost});
   const [plan] = Object.values(dryRun.answers);
   const missing = REPLICATION_FACTOR - plan.remaining_nodes;
-  const sure = await ask({
+  ask({
     title: `Recover ${plural(plan.groups.length, 'Raft group')}`,
     text: `Nothing has changed yet. ${lost && `If you can start ${silent.map(address => nameOf(data, address)).join(' or ')
     } with its data, do that instead. After the recovery, a lost node can only rejoin with a new data directory.`}`,
@@ -163,7 +172,7 @@ async function recover(page, data) {
       <p>Topics that were created just before the failure may be lost without being listed.
         ${missing > 0 ? `You also need to start ${plural(missing, 'new node')}. A recovered group serves requests once it has two replicas.` : nothing}</p>`,
     action: 'Recover',
-    dangerous: 'recover'
+    dangerous: 'recover',
+    run: async () => ({outcome: await change('cluster/recover', {lost, execute: true}), text: 'The recovery has started.'})
   });
-  if (sure) page.run(() => change('cluster/recover', {lost, execute: true}), {done: 'The recovery has started.'});
 }

@@ -1,8 +1,9 @@
 // Health alerts and cluster throughput.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {bytes, count, duration, plural, rate} from './format.js';
-import {entry, charts, nodeLink, path} from './parts.js';
+import {charts} from './charts.js';
+import {bytes, count, duration, plural} from './format.js';
+import {entry, isPartial, known, nodeLink, path, total, totalRate} from './parts.js';
 
 export const title = () => 'Overview';
 export const view = () => 'overview';
@@ -18,12 +19,12 @@ export function draw(page, data) {
           <a class=${each.urgent ? 'urgent' : ''} href=${each.path}>${each.text}</a></li>`)}</ul>`
       : html`<p class="well">No problems found.</p>`}
     <dl class="stats">
-      ${entry('Published', rate(totals.published_per_second))}
-      ${entry('Finished', rate(totals.finished_per_second))}
-      ${entry('Waiting', count(totals.waiting))}
-      ${entry('In flight', count(totals.in_flight))}
-      ${entry('Deferred', count(totals.deferred))}
-      ${entry('Consumers', count(totals.consumers))}
+      ${entry('Published', totalRate(totals.published_per_second))}
+      ${entry('Finished', totalRate(totals.finished_per_second))}
+      ${entry('Waiting', total(totals.waiting))}
+      ${entry('In flight', total(totals.in_flight))}
+      ${entry('Deferred', total(totals.deferred))}
+      ${entry('Consumers', total(totals.consumers))}
     </dl>
     ${charts(data.history, ['published', 'finished'], {count})}
     <div class="columns">
@@ -33,10 +34,10 @@ export function draw(page, data) {
           <thead><tr><th>Topic</th><th class="n">Published</th><th class="n">Finished</th><th class="n">Waiting</th></tr></thead>
           <tbody>${busiest.map(topic => html`<tr>
             <td class="name"><a href=${`topics/${path(topic.topic)}`}>${topic.topic}</a></td>
-            <td class="n">${rate(topic.published_per_second)}</td>
-            <td class="n">${rate(topic.finished_per_second)}</td>
-            <td class="n">${count(topic.waiting)}</td></tr>`)}</tbody></table>`
-          : html`<p class="soft">No traffic ${data.problems.length ? 'is known' : 'right now'}.</p>`}
+            <td class="n">${totalRate(topic.published_per_second)}</td>
+            <td class="n">${totalRate(topic.finished_per_second)}</td>
+            <td class="n">${total(topic.waiting)}</td></tr>`)}</tbody></table>`
+          : html`<p class="soft">No traffic ${isPartial() || totals.published_per_second < 0 ? 'is known' : 'right now'}.</p>`}
         <p><a href="topics">${data.problems.length ? 'Topics' : `All ${plural(totals.topics, 'topic')}`}</a></p>
       </section>
       <section>
@@ -51,9 +52,9 @@ const nodeTable = (nodes, silent) => html`<table>
   <thead><tr><th>Node</th><th class="n">Published</th><th class="n">Waiting</th><th class="n wide">Connections</th><th class="n">Disk free</th><th class="n wide">Uptime</th></tr></thead>
   <tbody>${nodes.map(node => html`<tr>
     <td class="name">${nodeLink(node.node)}${node.herald ? nothing : html`<span class="soft"> nsqd ${node.version}</span>`}</td>
-    <td class="n">${rate(node.published_per_second)}</td>
-    <td class="n">${count(node.waiting)}</td>
-    <td class="n wide">${node.herald ? count(node.connections) : '–'}</td>
+    <td class="n">${totalRate(node.published_per_second, node.node)}</td>
+    <td class="n">${total(node.waiting, node.node)}</td>
+    <td class="n wide">${known(node.connections)}</td>
     <td class="n ${node.disk.free_bytes < 2 * node.disk.min_free_bytes ? 'urgent' : ''}">${node.disk.free_bytes ? bytes(node.disk.free_bytes) : '–'}</td>
     <td class="n wide">${duration(Date.now() - node.start_time * 1000)}</td></tr>`)}
     ${silent.map(member => html`<tr>

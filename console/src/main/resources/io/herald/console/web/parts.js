@@ -1,9 +1,10 @@
 // Components shared by several pages.
 
-import {html, nothing, render, svg} from './lib/lit-html/lit-html.js';
+import {html, nothing} from './lib/lit-html/lit-html.js';
 import {repeat} from './lib/lit-html/directives/repeat.js';
-import {ref} from './lib/lit-html/directives/ref.js';
-import {age, count, moment, rate} from './format.js';
+import {live} from './lib/lit-html/directives/live.js';
+import {age, count, exact, moment, plural, rate} from './format.js';
+import {button, confirmed, form} from './forms.js';
 
 /** Builds a page's path from names. The names . and .. are escaped, because browsers remove them. */
 export const path = (...names) => names.map(name => /^\.\.?$/.test(name) ? `~${name}` : encodeURIComponent(name)).join('/');
@@ -37,8 +38,23 @@ export const traits = client => [
 export const linked = row => html`<a href=${`topics/${row.channel ? path(row.topic, row.channel) : path(row.topic)}`}>${row.channel || row.topic}</a>${
   row.paused ? html`<span class="mark">paused</span>` : nothing}${orderMark(row)}`;
 
-/** Properties of the cluster that affect several pages. */
-export const cluster = {hasIndependentNodes: false};
+/** Properties of the cluster that affect several pages; problems are those of the current page's data. */
+export const cluster = {hasIndependentNodes: false, problems: []};
+
+/** Whether a sum may lack some topics or partitions; only those of one node, if it is given. */
+export const isPartial = node => cluster.problems.some(problem => !node || problem.node === node);
+
+const atLeast = (format, n, node) => !isPartial(node) || n < 0 ? format(n) : n ? `≥ ${format(n)}` : '–';
+
+/** A count or a rate that is summed over the nodes. If some are missing, it is a lower bound, and 0 means nothing. */
+export const total = (n, node) => atLeast(count, n, node);
+export const totalRate = (n, node) => atLeast(rate, n, node);
+
+/** Such a count in a sentence. */
+export const amount = (n, thing) => !isPartial() ? plural(n, thing) : n ? `at least ${plural(n, thing)}` : `an unknown number of ${thing}s`;
+
+/** A number that is negative or absent if it is unknown. */
+export const known = n => n >= 0 ? count(n) : '–';
 
 const orderText = row => row.order_by ? `ordered by ${row.order_by}` : row.ordered ? 'ordered' : '';
 
@@ -71,13 +87,13 @@ export function pausing(byNode, act) {
   const isAll = paused.length > 0 && paused.length === Object.keys(byNode).length;
   return {
     mark: paused.length ? html`<span class="mark">paused${isAll ? '' : ` only on ${paused.join(', ')}`}</span>` : nothing,
-    buttons: html`<button class="do" @click=${() => act(isAll ? 'unpause' : 'pause')}>${isAll ? 'Unpause' : 'Pause'}</button>
-      ${paused.length && !isAll ? html`<button class="do" @click=${() => act('unpause')}>Unpause</button>` : nothing}`
+    buttons: html`${button(isAll ? 'Unpause' : 'Pause', () => act(isAll ? 'unpause' : 'pause'))}
+      ${paused.length && !isAll ? button('Unpause', () => act('unpause')) : nothing}`
   };
 }
 
 /** A row's consumer count, highlighted if messages are waiting and there is no consumer. */
-export const consumers = row => html`<td class="n ${row.consumers || !row.waiting ? '' : 'notice'}">${count(row.consumers)}</td>`;
+export const consumers = row => html`<td class="n ${row.consumers || !row.waiting ? '' : 'notice'}">${total(row.consumers)}</td>`;
 
 /** Builds a query string, omitting empty values. An array repeats its parameter, even for an empty element. */
 export function query(parameters) {
@@ -85,18 +101,15 @@ export function query(parameters) {
   return new URLSearchParams(given.flatMap(([name, value]) => [value].flat().map(each => [name, each]))).toString();
 }
 
-/** The publish parameters for a list of header names and values. */
-export const headerParameters = headers => Object.fromEntries(headers.map(([name, value]) => [`header.${name}`, [value]]));
-
 /** A time in the user's time zone, with the exact value on hover; a dash if there is none. */
 export function time(value) {
   const date = new Date(value);
   if (isNaN(date)) return '–';
-  return html`<time datetime=${date.toISOString()} title=${String(value)}>${moment(date)}</time>`;
+  return html`<time datetime=${date.toISOString()} title=${typeof value === 'string' ? `${exact(date)} (${value})` : exact(date)}>${moment(date)}</time>`;
 }
 
 /** An input that validates a topic or channel name. */
-export const nameInput = field => html`<input name=${field} required pattern="[.a-zA-Z0-9_\\-]+(#ephemeral)?" maxlength="64"
+export const nameInput = (field, value = '') => html`<input name=${field} .value=${value} required pattern=" *[.a-zA-Z0-9_\\-]+(#ephemeral)? *" autocomplete="off"
   title="Letters, digits, dots, hyphens and underscores; add #ephemeral to store messages in memory only." autofocus>`;
 
 /** A name and value in a description list. */
@@ -105,7 +118,7 @@ export const entry = (name, value) => html`<div><dt>${name}</dt><dd>${value}</dd
 /** Sends a request and returns its JSON; an error response is thrown as an Error with its message. */
 export async function call(target, options = {}) {
   const answer = await fetch(target, options).catch(() => { throw new Error('This node is not responding.'); });
-  const text = await answer.text();
+  const text = await answer.text().catch(() => { throw new Error('The response was interrupted.'); });
   let json;
   try {
     json = text ? JSON.parse(text) : {};
@@ -141,156 +154,48 @@ export function polled(page, name, key, read) {
   return poll;
 }
 
-/** Repeats the page's polled queries immediately, after a change. */
+/** Makes the page repeat its polled queries when it is next drawn, after a change. */
 export function pollAgain(page) {
   Object.values(page.state.polled ?? {}).forEach(poll => { poll.dueAt = 0; });
-  page.update();
 }
 
 /** The nodes that are missing from a result about a channel, except those that do not have the channel. */
-export const unanswered = result => missed(result?.problems.filter(problem => problem.code !== 'CHANNEL_NOT_FOUND'));
+export const unanswered = result => missed(result?.problems.filter(problem => !['CHANNEL_NOT_FOUND', 'TOPIC_NOT_FOUND'].includes(problem.code)));
 
-/** Confirmation dialogs for irreversible changes, by endpoint. Pages with more context show their own. */
-const CONFIRMATIONS = {
-  'channel/cancel': ({channel, id}) => ({
-    title: 'Cancel a deferred message', text: `Message ${id} will not be delivered to ${channel}.`, action: 'Cancel the message'
-  }),
-  'channel/unblock': ({channel, id, action}) => action === 'skip' && {
-    title: id ? 'Skip a blocked message' : 'Skip all blocked messages',
-    text: id ? `Message ${id} will be dead-lettered, and ${channel} will deliver the messages behind it.`
-      : `They will be dead-lettered, and ${channel} will deliver the messages behind them.`,
-    action: 'Skip'
-  },
-  'topic/delete': ({topic, name_only}) => name_only && {
-    title: `Delete topic ${topic}`, text: 'No known node has it, so only its name is removed.', action: 'Delete'
-  },
-  'topic/tombstone': ({topic, node}) => ({
-    title: `Hide ${topic} on ${nodeName(node)}`,
-    text: `Lookups for ${topic} will temporarily omit ${nodeName(node)}, so messages there may wait longer. Connected consumers stay connected.`,
-    action: 'Tombstone'
-  })
-};
+/** The changes that are running. Leaving a page and returning to it makes new controls, which would not know them. */
+const running = new Set();
 
-/** Applies a change on all affected nodes through the given endpoint, after confirmation if it needs one. */
+/** Two of these at once could both publish the same message, even if they select messages differently. */
+const ONE_PER_CHANNEL = ['channel/redrive', 'channel/replay'];
+
+/** Applies a change on all affected nodes through the given endpoint, after confirmation if the nodes ask for one. */
 export async function change(endpoint, parameters, options) {
-  const confirmation = CONFIRMATIONS[endpoint]?.(parameters);
-  if (confirmation) await confirmed(confirmation);
+  const {topic, channel, dry_run} = parameters;
+  const key = `${endpoint}?${query(ONE_PER_CHANNEL.includes(endpoint) ? {topic, channel, dry_run} : parameters)}`;
+  if (running.has(key)) throw new Error('The previous request is still running.');
   const send = more => call(`do/${endpoint}?${query({...parameters, ...more})}`, {method: 'POST', ...options});
-  return send().catch(async rejection => {
+  running.add(key);
+  try {
+    return await send();
+  } catch (rejection) {
     if (rejection.code !== 'CONFIRMATION_REQUIRED') throw rejection;
     await confirmed({
       title: 'Discard unfinished messages',
       text: asSentence(rejection.message.replace(/; nothing was changed.*/, '')),
       action: 'Discard',
-      dangerous: parameters.channel ?? parameters.topic
+      dangerous: channel ?? topic
     });
-    return send({confirm: true});
-  });
-}
-
-async function confirmed(dialog) {
-  if (!await ask(dialog)) throw Object.assign(new Error('No changes were made.'), {isCanceled: true});
-}
-
-/** Graphs show at least this many intervals, so that their time axis has labels. */
-const INTERVALS_MIN = 12;
-
-/** The index of the first interval to draw. It skips the time before a young node had any data. */
-function firstShown(...series) {
-  const length = Math.max(0, ...series.map(values => values.length));
-  const firstKnown = Math.min(length, ...series.map(values => values.findIndex(value => value !== null)).filter(i => i >= 0));
-  return Math.max(0, Math.min(firstKnown, length - INTERVALS_MIN));
-}
-
-/** A sparkline that fills the cell's height. */
-export function spark(all) {
-  if (!all || all.length < 2) return nothing;
-  const values = all.slice(firstShown(all));
-  const top = Math.max(...values, 1e-9);
-  const step = 90 / (values.length - 1);
-  const points = values.map((v, i) => v === null ? '' // a gap
-    : `${(values[i - 1] ?? null) === null ? 'M' : 'L'}${(i * step).toFixed(1)},${(17 - 15 * v / top).toFixed(1)}`);
-  return svg`<svg class="spark" viewBox="0 0 90 18" aria-hidden="true"><path d=${points.join('')}/></svg>`;
-}
-
-const SPANS = {hour: 'hour', day: 'day', weeks: 'two weeks'};
-
-/** The graph time range from the page URL, with links to the other ranges. */
-export function spans() {
-  const query = new URLSearchParams(location.search);
-  const chosen = SPANS[query.get('span')] ? query.get('span') : 'hour';
-  return html`<span class="spans">Last ${Object.entries(SPANS).map(([span, name], i) => {
-    query.set('span', span);
-    return html`${i ? ' · ' : ''}<a href=${`${location.pathname}?${query}`} aria-current=${span === chosen ? 'true' : nothing}>${name}</a>`;
-  })}</span>`;
-}
-
-const drawn = new WeakMap();
-matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () =>
-  document.querySelectorAll('.chart').forEach(element => drawn.get(element)?.redraw()));
-
-/**
- * A time series chart, with gaps where there is no data.
- *
- * @param lines arrays of values, each with the CSS variable for its color and a value formatter
- * @param onPick called with a time in Unix seconds when the user clicks the chart
- */
-export function chart(history, lines, format, onPick) {
-  const length = Math.max(0, ...lines.map(line => line.values.length));
-  const first = history.end - (length - 1) * history.interval_seconds;
-  const times = Array.from({length}, (_, i) => first + i * history.interval_seconds);
-  const from = firstShown(...lines.map(line => line.values));
-  const data = [times, ...lines.map(line => line.values)].map(values => values.slice(from));
-  return html`<div class="chart" ${ref(element => element && draw(element, data, lines, format, onPick))}></div>`;
-}
-
-/** Allowed steps between axis labels; none is finer than a label's precision. */
-const DAY = 86400;
-const TIMES = [60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, DAY, 2 * DAY, 7 * DAY];
-const WHOLE = Array.from({length: 12}, (_, i) => [1, 2, 5].map(n => n * 10 ** i)).flat();
-
-/** Isolated values between two gaps, which a line would not show. */
-const alone = (plot, series) => plot.data[series].flatMap((value, i, all) =>
-  value !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : []);
-
-function draw(element, data, lines, format, onPick) {
-  const known = drawn.get(element);
-  if (known) {
-    known.setData(data);
-    known.onPick = onPick; // another page may have taken over the element
-    return;
+    return await send({confirm: true});
+  } finally {
+    running.delete(key);
   }
-  const color = name => () => getComputedStyle(document.documentElement).getPropertyValue(name); // changes in dark mode
-  const axis = {stroke: color('--soft'), grid: {stroke: color('--line'), width: 1}, ticks: {show: false}};
-  const plot = new uPlot(
-    {
-      width: element.clientWidth || 300,
-      height: element.clientHeight || 170,
-      cursor: {y: false, drag: {x: false, y: false}},
-      hooks: {setCursor: [({data: [times, ...values], cursor: {idx}}) => {
-        element.closest('figure').querySelector('.at').textContent = times[idx] === undefined ? ''
-          : `${moment(new Date(times[idx] * 1000))}: ${values.map((line, i) => line[idx] === null ? '–' : lines[i].format(line[idx])).join(', ')}`;
-      }]},
-      legend: {show: false},
-      scales: {y: {range: (_, low, high) => [0, Math.max(high * 1.1, 1)]}},
-      axes: [
-        {...axis, size: 30, incrs: TIMES, values: (_, ticks, axis, space, step) => ticks.map(t => step < DAY
-          ? new Date(t * 1000).toLocaleTimeString([], {hour: '2-digit', minute: '2-digit', hour12: false})
-          : new Date(t * 1000).toLocaleDateString([], {day: 'numeric', month: 'short'}))},
-        {...axis, incrs: WHOLE, size: 62, values: (_, ticks) => ticks.map(format)}
-      ],
-      series: [{}, ...lines.map((line, i) => ({
-        stroke: color(line.color),
-        width: lines[i + 1] ? 4 : 1.5, // stays visible behind the next line where they overlap
-        points: {size: 3, filter: alone}
-      }))]
-    },
-    data,
-    element);
-  drawn.set(element, plot);
-  new ResizeObserver(() => plot.setSize({width: element.clientWidth, height: element.clientHeight})).observe(element);
-  plot.onPick = onPick;
-  plot.over.addEventListener('click', () => plot.onPick?.(plot.posToVal(plot.cursor.left, 'x')));
+}
+
+/** Fails if a topic or channel exists. The endpoints that create one would accept it, as in nsqd. */
+export async function requireNew(names) {
+  if ((await call(`view/exists?${query(names)}`)).exists) {
+    throw new Error(`${names.channel ? `Channel ${names.channel}` : `Topic ${names.topic}`} already exists. Nothing was changed.`);
+  }
 }
 
 /** Whether a topic or channel exists only on nsqds. */
@@ -302,23 +207,6 @@ export const warningsOf = outcome => [...new Set(Object.values(outcome?.answers 
 /** Turns a node's lowercase text into a sentence. */
 export const asSentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
 
-const UNDO_UNKNOWN = 'Whether this can be undone is unknown.';
-
-/** Joins what the nodes say about undoing a discard. */
-export function undoText(byNode) {
-  const texts = Object.entries(byNode).filter(([, answer]) => answer.undo);
-  return texts.map(([node, {undo}]) => asSentence(texts.length > 1 ? `on ${nodeName(node)}, ${undo}` : undo)).join(' ') || UNDO_UNKNOWN;
-}
-
-/** Explains whether, for how long and how an action, 'empty' or 'delete', can be undone. */
-export async function undoNote(answer, names, action) {
-  if (isNsqdOnly(answer)) return 'This cannot be undone, because nsqd retains no messages.';
-  const {nodes = {}, problems} = await call(`view/undo?${query({...names, action})}`).catch(() => ({}));
-  return [undoText(nodes),
-    unanswered({problems: problems ?? []}) ? 'For the nodes that did not respond, this is unknown.' : '',
-    answer.nsqds.length ? `It cannot be undone on ${answer.nsqds.join(', ')}.` : ''].filter(Boolean).join(' ');
-}
-
 /** Shown to a user with the monitor role in place of anything that is derived from messages. */
 export const needsRead = page => page.me.guest
   ? html`<p class="soft">This can show the contents of messages, so it needs the admin token${page.me.token_file
@@ -327,25 +215,6 @@ export const needsRead = page => page.me.guest
 
 /** Shown in place of features that nsqd lacks. */
 export const NSQD_ONLY = html`<p class="soft">This topic exists only on nsqd, which provides neither message browsing nor graphs.</p>`;
-
-/** The two charts of a topic, a channel or a cluster. */
-export function charts(history, names, formats, onPick) {
-  const series = history.series[0] || {published: [], finished: [], unfinished: []};
-  if (!series.published.some(value => value !== null)) {
-    return html`<p class="soft">${spans()} Graphs appear after ${{day: 'a minute', weeks: 'ten minutes'}[new URLSearchParams(location.search).get('span')] ?? '10 seconds'}.</p>`;
-  }
-  return html`<p class="soft">${spans()}</p><div class="charts">
-    <figure>
-      <figcaption>Messages per second:
-        <span class="key in"></span>${names[0]} <span class="key out"></span>${names[1]} <span class="at"></span></figcaption>
-      ${chart(history, [{values: series.published, color: '--in', format: rate}, {values: series.finished, color: '--out', format: rate}], formats.count, onPick)}
-    </figure>
-    <figure>
-      <figcaption>Unfinished messages <span class="at"></span></figcaption>
-      ${chart(history, [{values: series.unfinished, color: '--soft', format: count}], formats.count, onPick)}
-    </figure>
-  </div>`;
-}
 
 /** A sortable column header; numbers sort in descending order first. */
 export function sorter(page, key, label, options = {}) {
@@ -359,38 +228,55 @@ export function sorter(page, key, label, options = {}) {
 }
 
 /** A topic's or channel's counters on each node. */
-export const parts = (byNode, [incoming, rateOf]) => html`<div class="scroll"><table>
+export const parts = (byNode, [incoming, field]) => html`<div class="scroll"><table>
   <thead><tr><th>Node</th><th class="n">${incoming}</th><th class="n">Finished</th><th class="n">Waiting</th>
     <th class="n wide">In flight</th><th class="n wide">Deferred</th><th class="n wide">Oldest</th><th class="n">Consumers</th></tr></thead>
   <tbody>${Object.entries(byNode).map(([node, part]) => html`<tr>
     <td class="name">${nodeLink(node)}${part.paused ? html`<span class="mark">paused</span>` : nothing}${orderMark(part)}</td>
-    <td class="n">${rateOf(part)}</td>
-    <td class="n">${rate(part.finished_per_second)}</td>
-    <td class="n">${count(part.waiting)}</td>
-    <td class="n wide">${count(part.in_flight)}</td>
-    <td class="n wide">${count(part.deferred)}</td>
+    <td class="n">${totalRate(part[field], node)}</td>
+    <td class="n">${totalRate(part.finished_per_second, node)}</td>
+    <td class="n">${total(part.waiting, node)}</td>
+    <td class="n wide">${total(part.in_flight, node)}</td>
+    <td class="n wide">${total(part.deferred, node)}</td>
     <td class="n wide">${age(part.oldest_at)}</td>
     ${consumers(part)}</tr>`)}</tbody></table></div>`;
 
-/** An input that filters a list by text. */
+/** An input that filters a list by text. It shows the text of the URL, except while the user is typing. */
 export function filter(page) {
+  const {state} = page;
   const type = event => {
-    const text = event.target.value;
-    page.state.filter = text;
-    clearTimeout(page.state.timer);
-    page.state.timer = setTimeout(() => page.go({filter: text, offset: ''}), 120);
+    state.typed = event.target.value;
+    clearTimeout(state.timer);
+    state.timer = setTimeout(() => {
+      const text = state.typed;
+      state.typed = undefined;
+      page.go({filter: text, offset: ''});
+    }, 120);
   };
-  return html`<input type="search" placeholder="Filter" aria-label="Filter" .value=${page.state.filter ?? page.query.filter ?? ''} @input=${type}>`;
+  return html`<input type="search" placeholder="Filter" aria-label="Filter" .value=${live(state.typed ?? page.query.filter ?? '')} @input=${type}>`;
+}
+
+/**
+ * The body of a table whose rows have controls. A control always belongs to the same row,
+ * and the rows keep their order while the user points at one or has the focus in one.
+ */
+export function rows(page, name, list, keyOf, draw) {
+  const orders = page.state.orders ??= {};
+  const order = document.querySelector(`tbody[data-rows="${name}"]:is(:hover, :focus-within)`) && orders[name];
+  const place = row => order.get(keyOf(row)) ?? order.size;
+  const shown = order ? [...list].sort((a, b) => place(a) - place(b)) : list;
+  orders[name] = new Map(shown.map((row, i) => [keyOf(row), i]));
+  return html`<tbody data-rows=${name}>${repeat(shown, keyOf, draw)}</tbody>`;
 }
 
 /** Pagination controls for a long list. */
-export function pager(page, total, shown, limit = 50) {
+export function pager(page, all, shown, limit = 50) {
   const offset = Number(page.query.offset || 0);
-  if (total <= limit && !offset) return nothing;
+  if (all <= limit && !offset) return nothing;
   return html`<div class="pages">
     <button class="do" ?disabled=${!offset} @click=${() => page.go({offset: Math.max(0, offset - limit) || ''})}>Previous</button>
-    <span>${total ? offset + 1 : 0} to ${offset + shown} of ${total.toLocaleString('en')}</span>
-    <button class="do" ?disabled=${offset + shown >= total} @click=${() => page.go({offset: offset + limit})}>Next</button>
+    <span>${all ? offset + 1 : 0} to ${offset + shown} of ${all.toLocaleString('en')}</span>
+    <button class="do" ?disabled=${offset + shown >= all} @click=${() => page.go({offset: offset + limit})}>Next</button>
   </div>`;
 }
 
@@ -401,46 +287,6 @@ export const missed = (list = []) => [...new Set(list.map(each => each.message))
 /** Shows node failures on a page, so that partial data is not mistaken for complete data. */
 export const problems = list =>
   list?.length ? html`<div class="broken" role="status">Incomplete: ${missed(list)}</div>` : nothing;
-
-/**
- * Shows a dialog. Resolves to the form's values, or to null if it is dismissed.
- *
- * @param first the label of an alternative action; choosing it sets the value `first` to 'true'
- * @param dangerous the name that the user must type to confirm
- */
-export function ask({title, text, fields = nothing, action, first, dangerous}) {
-  return new Promise(resolve => {
-    const dialog = document.createElement('dialog');
-    const end = values => {
-      dialog.close();
-      dialog.remove();
-      resolve(values);
-    };
-    const check = event => {
-      if (dangerous) {
-        dialog.querySelector('button.go').disabled = event.target.form.elements.typed.value !== dangerous;
-      }
-    };
-    const submit = event => {
-      event.preventDefault();
-      end(Object.fromEntries(new FormData(event.target, event.submitter)));
-    };
-    render(html`<form @submit=${submit} @input=${check}>
-      <h1>${title}</h1>
-      ${text ? html`<p>${text}</p>` : nothing}
-      ${fields}
-      ${dangerous ? html`<label>Type <b>${dangerous}</b> to confirm<br><input name="typed" autocomplete="off" autofocus></label>` : nothing}
-      <div class="actions">
-        <button class="do" type="button" @click=${() => end(null)}>Cancel</button>
-        ${first ? html`<button class="do" name="first" value="true">${first}</button>` : nothing}
-        <button class="do go ${dangerous ? 'danger' : 'main'}" ?disabled=${Boolean(dangerous)}>${action}</button>
-      </div>
-    </form>`, dialog);
-    dialog.addEventListener('cancel', () => end(null));
-    document.body.append(dialog);
-    dialog.showModal();
-  });
-}
 
 /** Renders a message body as indented JSON, text or hex. */
 export function body(message) {
@@ -467,10 +313,7 @@ export function contentFilter({query: {contains, key, header, field, value}}) {
 }
 
 /** The values of a form with filterInputs. */
-export function filterValues(form) {
-  const {text, ...others} = Object.fromEntries(new FormData(form));
-  return {contains: text, ...others};
-}
+export const filterValues = ({text, ...others}) => ({contains: text, ...others});
 
 /** The inputs for a message filter. None is named "contains", which would hide that method of the form. */
 export const filterInputs = page => Object.entries(FILTERS).map(([name, label]) => html`<input name=${name === 'contains' ? 'text' : name}
@@ -478,13 +321,8 @@ export const filterInputs = page => Object.entries(FILTERS).map(([name, label]) 
   pattern=${name === 'header' ? '[^=]+=.*' : nothing} title=${name === 'header' ? 'NAME=VALUE' : nothing}>`);
 
 /** The form that filters a list of a channel's messages. */
-export function filterForm(page) {
-  const submit = event => {
-    event.preventDefault();
-    page.go({...filterValues(event.target), skip: ''});
-  };
-  return html`<form class="row filters" @submit=${submit}>${filterInputs(page)}<button class="do">Filter</button></form>`;
-}
+export const filterForm = page => form('filter', html`${filterInputs(page)}<button class="do">Filter</button>`,
+  values => page.go({...filterValues(values), skip: ''}), 'row filters');
 
 function pretty(text) {
   if (!/^\s*[[{]/.test(text)) return text;

@@ -1,13 +1,18 @@
 // One topic: its channels, live messages, search, partitions, settings.
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
-import {age, bytes, count, local, plural, rate} from './format.js';
-import {needsRead, NSQD_ONLY, ask, call, change, undoNote, consumers, contentFilter, entry, charts, filterInputs, filterValues, headerParameters, isNsqdOnly, linked, messages, nameInput, nodeLink, orderMark, parts, path, pausing, problems, query, time, traits} from './parts.js';
+import {charts} from './charts.js';
+import {age, bytes, count, endOfSecond, local, plural, rate} from './format.js';
+import {ask, button, form, timeInput} from './forms.js';
+import {needsRead, NSQD_ONLY, amount, call, change, consumers, contentFilter, entry, filterInputs, filterValues, isNsqdOnly, isPartial, linked, messages, missed, nameInput, nodeLink, orderMark, parts, path, pausing, polled, problems, query, requireNew, time, total, totalRate, traits} from './parts.js';
+import {cancelByKey, publish} from './publish.js';
+import {schedules} from './schedules.js';
+import {recreatable, rewindable, undoNote, undoOffers} from './undo.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
 const BUSIEST = 10;
-const TABS = {'': 'Messages', search: 'Search', publishers: 'Publishers', partitions: 'Nodes', settings: 'Settings'};
+const TABS = {'': 'Messages', search: 'Search', publishers: 'Publishers', schedules: 'Schedules', partitions: 'Nodes', settings: 'Settings'};
 /** The tabs that need no read role; the first is the default for a user without it. */
 const MONITOR_TABS = ['partitions', 'settings'];
 
@@ -22,32 +27,34 @@ export function draw(page, data) {
   const several = topic.channels.length > 1 ? ` in ${topic.channels.length} channels` : ''; // each gets every message
   const mayOpen = tab => page.me.may_read || MONITOR_TABS.includes(tab);
   const current = page.query.tab || (page.me.may_read ? '' : MONITOR_TABS[0]);
-  const pause = pausing(data.parts, verb => page.run(() => change(`topic/${verb}`, {topic: name})));
+  const pause = pausing(data.parts, async verb => ({outcome: await change(`topic/${verb}`, {topic: name})}));
   return html`
     <div class="title"><h1>${name}${pause.mark}${orderMark(topic, data.parts)}</h1>
       ${page.me.may_change ? html`<div class="actions">
-        <button class="do" @click=${() => publish(page, name)}>Publish</button>
-        <button class="do" @click=${() => createChannel(page, name, topic.ordered)}>Create channel</button>
+        ${button('Publish', () => publish(name))}
+        ${isNsqdOnly(data) ? nothing : button('Cancel by key', () => cancelByKey(name))}
+        ${button('Create channel', () => createChannel(name, topic.ordered))}
         ${pause.buttons}
-        <button class="do danger" @click=${() => empty(page, topic, data)}>Empty</button>
-        <button class="do danger" @click=${() => remove(page, topic)}>Delete</button></div>` : nothing}
+        ${button('Empty', () => empty(page, topic, data), {kind: 'danger'})}
+        ${button('Delete', () => remove(topic), {kind: 'danger'})}</div>` : nothing}
     </div>
+    ${undoOffers(page, name)}
     <dl class="stats">
-      ${entry('Published', rate(topic.published_per_second))}
-      ${entry(`Finished${several}`, rate(topic.finished_per_second))}
-      ${entry(`Waiting${several}`, count(topic.waiting))}
-      ${entry('In flight', count(topic.in_flight))}
-      ${entry('Deferred', count(topic.deferred))}
+      ${entry('Published', totalRate(topic.published_per_second))}
+      ${entry(`Finished${several}`, totalRate(topic.finished_per_second))}
+      ${entry(`Waiting${several}`, total(topic.waiting))}
+      ${entry('In flight', total(topic.in_flight))}
+      ${entry('Deferred', total(topic.deferred))}
       ${entry('Stored, uncompressed', bytes(topic.stored_bytes))}
       ${topic.disk_bytes ? entry('On disk', topic.disk_bytes < 0 ? 'unknown' : bytes(topic.disk_bytes)) : nothing}
       ${topic.archived_bytes ? entry('Archived', bytes(topic.archived_bytes)) : nothing}
     </dl>
     ${isNsqdOnly(data) ? NSQD_ONLY : charts(data.history, ['published', `finished${several}`], {count})}
     <h2>Channels</h2>
-    ${topic.channels.length ? channels(topic) : html`<p class="soft">No channel yet. The first consumer creates one and receives the waiting messages.</p>`}
-    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, page.me.may_read ? publishers(page, data) : needsRead(page)] : html`<nav class="tabs">${Object.entries(TABS).filter(([tab]) => mayOpen(tab)).map(([tab, label]) => html`<a
+    ${topic.channels.length ? channels(topic) : html`<p class="soft">${isPartial() ? 'No channel is known.' : 'No channel yet. The first consumer creates one and receives the waiting messages.'}</p>`}
+    ${isNsqdOnly(data) ? [html`<h2>Nodes</h2>`, ownParts(data), html`<h2>Publishers</h2>`, page.me.may_read ? publishers(page) : needsRead(page)] : html`<nav class="tabs">${Object.entries(TABS).filter(([tab]) => mayOpen(tab)).map(([tab, label]) => html`<a
       href=${`topics/${path(name)}${tab && `?tab=${tab}`}${tab === 'search' && page.state.wanted ? `&${page.state.wanted}` : ''}`} aria-current=${current === tab ? 'true' : nothing}>${label}</a>`)}</nav>
-    ${!mayOpen(current) ? needsRead(page) : {search, publishers, partitions, settings: () => settings(page, {topic: name})}[current]?.(page, data) ?? tail(page, data)}`}`;
+    ${!mayOpen(current) ? needsRead(page) : {search, publishers, schedules, partitions, settings: () => settings(page, {topic: name})}[current]?.(page, data) ?? tail(page, data)}`}`;
 }
 
 function channels(topic) {
@@ -56,11 +63,11 @@ function channels(topic) {
       <th class="n wide">Deferred</th><th class="n wide">Dead-lettered</th><th class="n wide">Oldest</th><th class="n">Consumers</th></tr></thead>
     <tbody>${topic.channels.map(row => html`<tr>
       <td class="name">${linked(row)}</td>
-      <td class="n">${rate(row.finished_per_second)}</td>
-      <td class="n">${count(row.waiting)}</td>
-      <td class="n">${count(row.in_flight)}</td>
-      <td class="n wide">${count(row.deferred)}</td>
-      <td class="n wide">${count(row.dead_lettered)}</td>
+      <td class="n">${totalRate(row.finished_per_second)}</td>
+      <td class="n">${total(row.waiting)}</td>
+      <td class="n">${total(row.in_flight)}</td>
+      <td class="n wide">${total(row.deferred)}</td>
+      <td class="n wide">${total(row.dead_lettered)}</td>
       <td class="n wide">${age(row.oldest_at)}</td>
       ${consumers(row)}</tr>`)}</tbody>
   </table></div>`;
@@ -81,9 +88,9 @@ function tail(page, data) {
   if (!isFrozen && newest !== state.newest) {
     const known = new Set((state.list || []).map(message => message.id));
     const fresh = newest.messages.filter(message => !known.has(message.id));
-    const missed = Math.max(0, published(state.offsets, newest.next_offsets) - fresh.length);
+    const unseen = Math.max(0, published(state.offsets, newest.next_offsets) - fresh.length);
     state.list = [...fresh, ...(state.list || [])].slice(0, KEPT);
-    state.missed = (state.missed || 0) + missed;
+    state.missed = (state.missed || 0) + unseen;
     state.offsets = newest.next_offsets;
     state.newest = newest;
   }
@@ -111,9 +118,11 @@ function search(page) {
   const conditions = {...contentFilter(page), from, to};
   const wanted = query(conditions);
   const look = async start => {
-    const found = await page.run(() => call(`view/search?${query({topic: name, ...conditions, to: start ?? to})}`));
-    if (found && state.wanted === wanted) {
-      const before = start ? state.found : {messages: [], problems: []};
+    const found = await call(`view/search?${query({topic: name, ...conditions, to: start ?? to})}`).catch(failure => ({failure}));
+    if (state.wanted !== wanted) return; // a newer search is running
+    const before = start ? state.found : {messages: [], problems: []};
+    state.failure = found.failure?.message;
+    if (!found.failure) {
       state.found = {until: found.next_to, messages: [...before.messages, ...found.messages], problems: found.problems.length ? found.problems : before.problems};
     }
     state.searching = false;
@@ -124,25 +133,21 @@ function search(page) {
     look(start);
     page.update();
   };
+  if (!wanted && state.wanted) Object.assign(state, {wanted, found: undefined, failure: undefined, searching: false});
   if (wanted !== state.wanted && (wanted || state.wanted === null)) {
-    Object.assign(state, {wanted, found: undefined});
+    Object.assign(state, {wanted, found: undefined, failure: undefined});
     setTimeout(begin);
   }
-  const submit = event => {
-    event.preventDefault();
-    const given = filterValues(event.target);
-    const times = ['from', 'to'].map(key => [key, given[key] && new Date(given[key]).toISOString()]);
+  const submit = values => {
     state.wanted = null; // repeating the same search may find more
-    page.go({...given, ...Object.fromEntries(times)});
+    page.go({...filterValues(values), from: values.from && new Date(values.from).toISOString(), to: values.to && endOfSecond(new Date(values.to))});
   };
-  const moment = (label, value) => html`<label>${label} <input type="datetime-local" name=${label} step="1"
-    .value=${value ? local(new Date(value)) : ''}></label>`;
+  const entered = value => isNaN(new Date(value)) ? '' : local(new Date(value));
   return html`
-    <form class="row filters" @submit=${submit}>
-      ${filterInputs(page)}
-      ${moment('from', from)} ${moment('to', to)}
-      <button class="do main" ?disabled=${state.searching}>${state.searching ? 'Searching…' : 'Search'}</button>
-    </form>
+    ${form('search', html`${filterInputs(page)}
+      ${timeInput('from', 'from', entered(from))} ${timeInput('to', 'to', entered(to))}
+      <button class="do main">${state.searching ? 'Searching…' : 'Search'}</button>`, submit, 'row filters')}
+    ${state.failure ? html`<p class="urgent" role="alert">${state.failure}</p>` : nothing}
     ${state.found ? html`
       ${problems(state.found.problems)}
       <p class="soft">${plural(state.found.messages.length, 'message')} found${state.found.until ? html`, newest first, back to ${time(state.found.until)}.
@@ -151,19 +156,14 @@ function search(page) {
 }
 
 /** The topic's publishers. */
-function publishers(page, data) {
-  const state = page.state;
-  if (state.publishersAt !== data) { // refresh along with the other statistics
-    state.publishersAt = data;
-    call(`view/publishers?${query({topic: page.names[0]})}`).then(found => {
-      state.publishers = found;
-      page.update();
-    }, () => {});
-  }
-  if (!state.publishers) return nothing;
-  const {traffic, connected, others} = state.publishers;
+function publishers(page) {
+  const {value, failure} = polled(page, 'publishers', '', () => call(`view/publishers?${query({topic: page.names[0]})}`));
+  const trouble = failure?.message ?? missed(value?.problems);
+  const warning = trouble ? html`<p class="urgent">Incomplete: ${trouble}</p>` : nothing;
+  if (!value) return warning;
+  const {traffic, connected, others} = value;
   const rest = Object.entries(others);
-  return html`
+  return html`${warning}
     ${traffic ? busiest(traffic) : nothing}
     ${connected.length ? html`<div class="scroll"><table>
       <thead><tr><th>Client</th><th>Address</th><th class="wide">Node</th><th class="n">Published</th><th class="n wide">Connected</th></tr></thead>
@@ -181,7 +181,7 @@ function publishers(page, data) {
 
 /** The publishers with the highest rates, and what the topic's publish limit has done. */
 function busiest(traffic) {
-  const total = traffic.publishers.reduce((sum, each) => sum + each.messages_per_second, 0);
+  const all = traffic.publishers.reduce((sum, each) => sum + each.messages_per_second, 0);
   const limited = ['delayed', 'rejected', 'overflowed'].filter(what => traffic[`${what}_count`])
     .map(what => `${count(traffic[`${what}_count`])} ${what}`);
   return html`
@@ -193,13 +193,13 @@ function busiest(traffic) {
         <td class="wide">${each.address}</td>
         <td class="n">${rate(each.messages_per_second)}</td>
         <td class="n">${bytes(each.bytes_per_second)}/s</td>
-        <td class="n wide">${total ? Math.round(100 * each.messages_per_second / total) : 0}%</td></tr>`)}</tbody></table></div>`
+        <td class="n wide">${all ? Math.round(100 * each.messages_per_second / all) : 0}%</td></tr>`)}</tbody></table></div>`
       : html`<p class="soft">Nothing has been published.</p>`}
     ${limited.length ? html`<p>Messages over the publish limit since the nodes started: ${limited.join(', ')}.</p>` : nothing}
     <h2>Connections</h2>`;
 }
 
-const ownParts = data => parts(data.parts, ['Published', part => rate(part.published_per_second)]);
+const ownParts = data => parts(data.parts, ['Published', 'published_per_second']);
 
 function partitions(page, data) {
   const described = Object.entries(data.descriptions);
@@ -216,48 +216,25 @@ function partitions(page, data) {
         <td class="n wide">${row.first_offset}</td><td class="n wide">${row.next_offset}</td>
         <td class="wide">${row.oldest_message_at ? time(row.oldest_message_at) : '–'}</td></tr>`)}</tbody>
     </table></div>
-    ${page.me.may_change ? html`<p><button class="do" @click=${() => expand(page, most, described.length, data.topic)}>Add partitions</button></p>` : nothing}`;
+    ${page.me.may_change ? html`<p>${button('Add partitions', () => expand(most, described.length, data.topic))}</p>` : nothing}`;
 }
 
-async function expand(page, now, nodes, topic) {
+function expand(now, nodes, topic) {
   const hasOrder = topic.ordered || topic.channels.some(channel => channel.order_by);
-  const given = await ask({
+  ask({
     title: 'Add partitions',
     text: `Consumers start receiving from the new partitions immediately. Partitions cannot be removed.${
       hasOrder ? ' To preserve order, keys stay on their partitions, and the new ones get only messages without a key.' : ''}`,
-    fields: html`<label>${nodes > 1 ? 'Partitions on each node' : 'Total partitions'}<br><input name="partition_num" type="number" min=${hasOrder ? now : now + 1} max="1024" value=${now + 1} autofocus></label>
+    fields: html`<label>${nodes > 1 ? 'Partitions on each node' : 'Total partitions'}<br><input name="partition_num" type="number" min=${hasOrder ? now : now + 1} max="1024" value=${now + 1} required autofocus></label>
       ${hasOrder ? html`<label><input type="checkbox" name="remap-keys" value="true"> Spread the keys over all partitions (stop publishing and let the channels drain first)</label>` : nothing}`,
-    action: 'Add'
+    action: 'Add',
+    run: async given => ({outcome: await change('topic/partition/expand', {topic: topic.topic, ...given})})
   });
-  if (given) page.run(() => change('topic/partition/expand', {topic: page.names[0], ...given}));
 }
 
-/** The name and value in each line; undefined for a line that is not `name: value`. */
-const parseHeaders = text => text.split('\n').map(line => line.trim()).filter(Boolean).map(line => /^([^\s:]+)\s*:\s*(.*)$/.exec(line)?.slice(1));
-
-function checkHeaders({target}) {
-  const headers = parseHeaders(target.value);
-  target.setCustomValidity(headers.includes(undefined) ? 'Write each header as name: value.'
-    : new Set(headers.map(([name]) => name)).size < headers.length ? 'Each header needs a different name.' : '');
-}
-
-async function publish(page, topic) {
-  const given = await ask({
-    title: `Publish to ${topic}`,
-    fields: html`<label>Body<textarea name="body" required autofocus></textarea></label>
-      <label>Key (optional; messages with the same key go to the same partition)<br><input name="key" autocomplete="off"></label>
-      <label>Headers (optional; one per line)<textarea name="headers" class="low" placeholder="tenant: shop" @input=${checkHeaders}></textarea></label>
-      <label>Deliver after <input name="defer" type="number" min="0" value="0"> seconds</label>`,
-    action: 'Publish'
-  });
-  if (given) {
-    const options = {key: given.key, defer: given.defer > 0 ? given.defer * 1000 : '', ...headerParameters(parseHeaders(given.headers))};
-    page.run(() => change('pub', {topic, ...options}, {body: given.body}), {done: 'The message was published.'});
-  }
-}
-
-async function createChannel(page, topic, isOrdered) {
-  const given = await ask({
+function createChannel(topic, isOrdered) {
+  const created = new Map(); // if the order is rejected, the next attempt only sets the order
+  ask({
     title: 'Create a channel',
     fields: html`<label>Name<br>${nameInput('channel')}</label>
       <label>Start from <select name="from"><option value="">the next message</option><option value="beginning">the oldest stored message</option></select></label>
@@ -267,37 +244,44 @@ async function createChannel(page, topic, isOrdered) {
       <datalist id="orders">${['key', 'partition', 'publisher', 'header:', 'json:'].map(each => html`<option value=${each}></option>`)}</datalist>
       <label>If an ordered message keeps failing <select name="order-on-failure">
         <option value="">dead-letter it and continue</option><option value="block">block its key</option></select></label>`,
-    action: 'Create'
-  });
-  if (!given) return;
-  const {channel, from, ...order} = given;
-  page.run(async () => {
-    const created = await change('channel/create', {topic, channel, from});
-    return query(order) ? change('channel/config', {topic, channel, ...order}).catch(failure => {
-      throw new Error(`Channel ${channel} was created, but its order was not set: ${failure.message}`);
-    }) : created;
+    action: 'Create',
+    run: async ({channel, from, ...order}) => {
+      if (!created.has(channel)) {
+        await requireNew({topic, channel});
+        created.set(channel, await change('channel/create', {topic, channel, from}));
+      }
+      const outcome = !query(order) ? created.get(channel) : await change('channel/config', {topic, channel, ...order}).catch(failure => {
+        throw new Error(`Channel ${channel} was created, but its order was not set: ${failure.message}`);
+      });
+      return {outcome, text: `Channel ${channel} was created.`};
+    }
   });
 }
 
 async function empty(page, topic, data) {
+  const name = topic.topic;
   const held = topic.waiting - topic.channels.reduce((sum, each) => sum + each.waiting, 0);
   const ofChannels = topic.waiting - held + topic.in_flight + topic.deferred;
-  const given = await ask({
-    title: `Empty topic ${topic.topic}`,
-    text: `This drops ${plural(held, 'message')} that no channel has received. ${await undoNote(data, {topic: topic.topic}, 'empty')}`,
-    fields: topic.channels.length ? html`<label><input type="checkbox" name="channels" value="true"> Also drop ${plural(ofChannels, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}</label>` : undefined,
+  const run = ({channels: isAll}) => {
+    const discard = () => change('topic/empty', {topic: name, channels: isAll});
+    const text = `Topic ${name} was emptied`;
+    if (!topic.channels.length) return recreatable(page, {topic: name}, text, discard);
+    return isAll || held ? rewindable(page, name, topic.channels.map(each => each.channel), text, discard, held > 0) : discard();
+  };
+  ask({
+    title: `Empty topic ${name}`,
+    text: `This drops ${amount(held, 'message')} that no channel has received. ${await undoNote(data, {topic: name}, 'empty')}`,
+    fields: topic.channels.length ? html`<label><input type="checkbox" name="channels" value="true"> Also drop ${amount(ofChannels, 'unfinished message')} from its ${plural(topic.channels.length, 'channel')}</label>` : undefined,
     action: 'Empty',
-    dangerous: topic.topic
+    dangerous: name,
+    run: async values => ({outcome: await run(values)})
   });
-  if (given) page.run(() => change('topic/empty', {topic: topic.topic, channels: given.channels}));
 }
 
-async function remove(page, topic) {
-  const sure = await ask({
-    title: `Delete topic ${topic.topic}`,
-    text: `This permanently deletes all its messages (${bytes(topic.stored_bytes)}, ${count(topic.waiting + topic.in_flight + topic.deferred)} unfinished) and its ${plural(topic.channels.length, 'channel')}. This cannot be undone.`,
-    action: 'Delete',
-    dangerous: topic.topic
-  });
-  if (sure) page.run(() => change('topic/delete', {topic: topic.topic}), {done: `Topic ${topic.topic} was deleted.`, next: 'topics', gone: true});
-}
+const remove = topic => ask({
+  title: `Delete topic ${topic.topic}`,
+  text: `This permanently deletes all its messages (${bytes(topic.stored_bytes)}, with ${amount(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')}) and its ${plural(topic.channels.length, 'channel')}. This cannot be undone.`,
+  action: 'Delete',
+  dangerous: topic.topic,
+  run: async () => ({outcome: await change('topic/delete', {topic: topic.topic}), text: `Topic ${topic.topic} was deleted.`, next: 'topics', gone: true})
+});

@@ -2,8 +2,10 @@
 
 import {html, nothing} from './lib/lit-html/lit-html.js';
 import {repeat} from './lib/lit-html/directives/repeat.js';
-import {age, bytes, count, rate} from './format.js';
-import {ask, change, consumers, filter, linked, nameInput, nodeName, pager, path, query, sorter, spans, spark} from './parts.js';
+import {spans, spark} from './charts.js';
+import {age, bytes, count} from './format.js';
+import {ask, button} from './forms.js';
+import {change, consumers, filter, linked, nameInput, nodeName, pager, path, query, requireNew, rows, sorter, total, totalRate} from './parts.js';
 
 export const title = () => 'Topics';
 export const view = page => `topics?${query({...page.query, sort: page.query.sort || 'topic'})}`;
@@ -14,22 +16,22 @@ export function draw(page, data) {
   return html`
     <div class="title"><h1>Topics</h1>
       ${filter(page)}
-      ${page.me.may_change ? html`<div class="actions"><button class="do" @click=${() => create(page)}>Create topic</button></div>` : nothing}
+      ${page.me.may_change ? html`<div class="actions">${button('Create topic', create)}</div>` : nothing}
     </div>
     ${data ? [table(page, data), unseen(page, data.unseen, data.unseen_total)] : nothing}`;
 }
 
 /** Topics on unresponsive nodes, and leftover topic names. */
-const unseen = (page, list, total) => list.length ? html`
+const unseen = (page, list, all) => list.length ? html`
   <h2>Topics without statistics</h2>
   <div class="scroll"><table>
-    <tbody>${list.map(each => html`<tr>
+    ${rows(page, 'unseen', list, each => each.topic, each => html`<tr>
       <td class="name">${each.topic}</td>
       <td class="soft">${each.nodes.length ? `on ${each.nodes.map(nodeName).join(', ')} (not responding)` : 'no longer on any node'}</td>
       <td class="n">${!each.nodes.length && page.me.may_change
-        ? html`<button class="do danger" @click=${() => page.run(() => change('topic/delete', {topic: each.topic, name_only: true}), {done: `Topic ${each.topic} was deleted.`})}>Delete</button>`
-        : nothing}</td></tr>`)}</tbody></table></div>
-  ${total > list.length ? html`<p class="soft">${list.length} of ${count(total)}. Use the filter to find the others.</p>` : nothing}` : nothing;
+        ? button('Delete', () => removeName(each.topic), {kind: 'danger'})
+        : nothing}</td></tr>`)}</table></div>
+  ${all > list.length ? html`<p class="soft">${list.length} of ${count(all)}. Use the filter to find the others.</p>` : nothing}` : nothing;
 
 function table(page, data) {
   if (!data.rows.length) {
@@ -79,23 +81,31 @@ const channelRow = row => line(row, row.received_per_second, {});
 const line = (row, incoming, {fold = nothing, hour = nothing, stored = nothing, isBySize = false}) => html`<tr class=${row.channel ? 'inner' : ''}>
   <td class="name">${fold}${linked(row)}</td>
   <td class="wide">${hour}</td>
-  <td class="n">${rate(incoming)}</td>
-  <td class="n wide">${rate(row.finished_per_second)}</td>
-  <td class="n">${count(row.waiting)}</td>
-  <td class="n wide">${count(row.in_flight)}</td>
-  <td class="n wide">${count(row.deferred)}</td>
+  <td class="n">${totalRate(incoming)}</td>
+  <td class="n wide">${totalRate(row.finished_per_second)}</td>
+  <td class="n">${total(row.waiting)}</td>
+  <td class="n wide">${total(row.in_flight)}</td>
+  <td class="n wide">${total(row.deferred)}</td>
   <td class="n wide">${age(row.oldest_at)}</td>
   ${consumers(row)}
   <td class="n ${isBySize ? '' : 'wide'}">${stored}</td></tr>`;
 
-async function create(page) {
-  const given = await ask({
-    title: 'Create a topic',
-    action: 'Create',
-    fields: html`
-      <label>Name<br>${nameInput('topic')}</label>
-      <label>Partitions<br><input name="partition_num" type="number" min="1" max="1024" value="1"></label>
-      <label><input type="checkbox" name="ordered" value="true"> Ordered (by default, its channels deliver one message per partition at a time)</label>`
-  });
-  if (given) page.run(() => change('topic/create', given), {done: `Topic ${given.topic} was created.`, next: `topics/${path(given.topic)}`});
-}
+const removeName = topic => ask({
+  title: `Delete topic ${topic}`,
+  text: 'No known node has it, so only its name is removed.',
+  action: 'Delete',
+  run: async () => ({outcome: await change('topic/delete', {topic, name_only: true}), text: `Topic ${topic} was deleted.`})
+});
+
+const create = () => ask({
+  title: 'Create a topic',
+  action: 'Create',
+  fields: html`
+    <label>Name<br>${nameInput('topic')}</label>
+    <label>Partitions<br><input name="partition_num" type="number" min="1" max="1024" value="1"></label>
+    <label><input type="checkbox" name="ordered" value="true"> Ordered (by default, its channels deliver one message per partition at a time)</label>`,
+  run: async given => {
+    await requireNew({topic: given.topic});
+    return {outcome: await change('topic/create', given), text: `Topic ${given.topic} was created.`, next: `topics/${path(given.topic)}`};
+  }
+});
