@@ -1,13 +1,14 @@
 package io.herald.multijvm.operations;
 
 import static com.microsoft.playwright.assertions.PlaywrightAssertions.assertThat;
+import static io.herald.multijvm.operations.ConsoleLocators.button;
+import static io.herald.multijvm.operations.ConsoleLocators.link;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.microsoft.playwright.Locator;
 import com.microsoft.playwright.Page;
-import com.microsoft.playwright.Page.GetByRoleOptions;
 import com.microsoft.playwright.Route.FulfillOptions;
 import com.microsoft.playwright.options.AriaRole;
 import com.microsoft.playwright.options.ColorScheme;
@@ -90,14 +91,6 @@ class ConsoleTest {
 
   private static Page open(String path) {
     return browser.open(BROKER.process().console(), path);
-  }
-
-  private static Locator button(Page page, String name) {
-    return page.getByRole(AriaRole.BUTTON, new GetByRoleOptions().setName(name).setExact(true));
-  }
-
-  private static Locator link(Page page, String name) {
-    return page.getByRole(AriaRole.LINK, new GetByRoleOptions().setName(name).setExact(true));
   }
 
   /** Publishes JSON bodies and has a channel of the topic finish them. */
@@ -495,10 +488,11 @@ class ConsoleTest {
     Page page = open("topics/" + topic);
     button(page, "Publish").click();
     page.getByLabel("Body").fill("an order");
-    page.getByLabel("Key").fill("José & co");
+    page.getByLabel("Key (optional").fill("José & co");
     page.getByLabel("Headers").fill("no colon");
     Locator publish = page.getByRole(AriaRole.DIALOG).locator("button.go");
-    publish.click(); // the dialog stays open
+    publish.click();
+    assertThat(page.getByRole(AriaRole.ALERT)).hasText("Write each header as name: value.");
     page.getByLabel("Headers").fill("Tenant: a shop\n\nsee: http://x/?a=b;c\n");
     publish.click();
     page.locator("table.messages td.wide a").click();
@@ -829,10 +823,13 @@ class ConsoleTest {
       Page page = browser.open(node.console(), "");
       page.getByPlaceholder("Token").fill("wrong");
       button(page, "Log in").click();
-      assertThat(page.locator("input[name=token]:invalid")).isVisible();
-      Await.until("the rejection is audited", () -> !node.logged("POST /login").isEmpty());
-      page.getByPlaceholder("Token").fill(token);
+      assertThat(page.getByText("Unknown token.")).isVisible();
       button(page, "Log in").click();
+      Await.until("both attempts are audited", () -> node.logged("POST /login").size() == 2);
+      logIn(page, publisher);
+      assertThat(page.locator("h1")).hasText("No access to the console");
+      button(page, "Log out").click();
+      logIn(page, token + " ");
 
       assertThat(page.getByText("guest")).isVisible();
       assertThat(page.getByText("producers connect to port"))
@@ -859,10 +856,38 @@ class ConsoleTest {
         team.get("/view/" + view);
       }
       assertThat(node.logged("who=team")).as("open pages do not fill the audit log").isEmpty();
+      expectNoPagesOfThePreviousUser(page, limited);
 
       node.kill9();
       assertThat(page.getByText("This node is not responding.")).containsText("Showing data from");
+      button(page, "Log out").click();
+      assertThat(page.getByText("You are still logged in.")).isVisible();
     }
+  }
+
+  private static void logIn(Page page, String token) {
+    page.getByPlaceholder("Token").fill(token);
+    button(page, "Log in").click();
+  }
+
+  /** Ends the session behind the page's back, and returns to a topic that the next user lacks. */
+  private static void expectNoPagesOfThePreviousUser(Page page, String nextToken) {
+    assertThat(page.locator("a.short")).hasText("x");
+    link(page, "Topics").click();
+    page.evaluate("fetch('logout', {method: 'POST'})");
+    logIn(page, nextToken);
+    assertThat(page.locator("header.top")).containsText("team");
+    Object drawn =
+        page.evaluate(
+            """
+            () => new Promise(resolve => {
+              addEventListener('popstate', () => resolve(document.querySelector('main').innerText));
+              history.back();
+            })
+            """);
+    assertThat(drawn.toString()).contains("secrets").doesNotContain("Published");
+    link(page, "Herald").click();
+    assertThat(page.locator("h1")).hasText("No topics");
   }
 
   @Test
