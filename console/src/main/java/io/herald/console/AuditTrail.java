@@ -206,7 +206,8 @@ final class AuditTrail {
         .filter(entry -> !entry.isDone() && !entry.isUnknown())
         .filter(entry -> done.isEmpty() || entry.result() != NOT_FOUND)
         .forEach(entry -> rejected.put(name.apply(entry.node()), entry.result()));
-    boolean isClusterWide = (nodes.size() < 2 && nodes.contains(first.node()))
+    boolean isClusterWide =
+        (nodes.size() < 2 && nodes.contains(first.node()))
             || (isEverywhere && (!first.topic().isEmpty() || first.what().endsWith("freeze")));
     String failed =
         rejected.entrySet().stream()
@@ -216,7 +217,9 @@ final class AuditTrail {
         first.at(),
         (first.who().isEmpty() ? "an anonymous user" : first.who())
             + sentence(first.isPending() ? action.get(0) : first, !done.isEmpty())
-            + (isClusterWide || done.isEmpty() ? "" : where(done, nodes.stream().map(name).toList()))
+            + (isClusterWide || done.isEmpty()
+                ? ""
+                : where(done, nodes.stream().map(name).toList()))
             + (unknown.isEmpty() ? "" : "; outcome unknown on " + String.join(", ", unknown))
             + (rejected.isEmpty() ? "" : failed),
         first.from(),

@@ -16,7 +16,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** Finds topics, channels and nodes by partial name, and messages by ID. */
-record Finder(Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot, List<MemberResponse> members) {
+record Finder(
+    Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot, List<MemberResponse> members) {
   private static final int FOUND_DEFAULT = 20;
   private static final int FOUND_MAX = 1000;
 

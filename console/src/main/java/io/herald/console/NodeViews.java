@@ -142,7 +142,8 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
             nodes.all(),
             node ->
                 node.isHerald()
-                    ? nodes.get(node, user, "/connections?contains=" + contains(node, filter) + topic)
+                    ? nodes.get(
+                        node, user, "/connections?contains=" + contains(node, filter) + topic)
                     : CompletableFuture.<JsonNode>failedStage(AllNodes.onlyStatistics()))
         .thenApply(nodes::withAbsent)
         .thenApply(

@@ -418,7 +418,8 @@ record TopicViews(
         .thenCompose(
             snapshot -> {
               List<String> unseen = unseen(snapshot, user).stream().map(Unseen::topic).toList();
-              return new Finder(nodes, user, snapshot, state.cluster().members()).find(unseen, query);
+              return new Finder(nodes, user, snapshot, state.cluster().members())
+                  .find(unseen, query);
             });
   }
 }

@@ -10,7 +10,6 @@ import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.http.HttpProbe.Reply;
-import io.herald.http.route.AuditLog;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;

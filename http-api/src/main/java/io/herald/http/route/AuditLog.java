@@ -57,54 +57,54 @@ public final class AuditLog {
 
   private AuditLog() {}
 
-    private static Entry entry(String who, Exchange exchange, int status) {
-      return new Entry(
-          NodeClock.instant(),
-          cut(who),
-          cut(exchange.method() + " " + exchange.path()),
-          cut(exchange.queryOrEmpty("topic")),
-          cut(exchange.queryOrEmpty("channel")),
-          cut(QueryParameters.masked(exchange.otherQuery())),
-          cut(exchange.remark()),
-          exchange.peer(),
-          status);
-    }
+  private static Entry entry(String who, Exchange exchange, int status) {
+    return new Entry(
+        NodeClock.instant(),
+        cut(who),
+        cut(exchange.method() + " " + exchange.path()),
+        cut(exchange.queryOrEmpty("topic")),
+        cut(exchange.queryOrEmpty("channel")),
+        cut(QueryParameters.masked(exchange.otherQuery())),
+        cut(exchange.remark()),
+        exchange.peer(),
+        status);
+  }
 
-    private static Entry entry(String who, ClientCommand command, String from, int status) {
-      String topic;
-      String channel = "";
-      String value;
-      if (command instanceof Sub sub) {
-        topic = sub.topic().value();
-        channel = sub.channel().value();
-        value = sub.start();
-      } else {
-        CreateTopic create = (CreateTopic) command;
-        topic = create.topic().value();
-        value = "partition " + create.partition();
-      }
-      String what = "TCP " + (command instanceof Sub sub ? sub.kind().name() : command.word());
-      return new Entry(
-          NodeClock.instant(), cut(who), what, topic, channel, "", cut(value), from, status);
+  private static Entry entry(String who, ClientCommand command, String from, int status) {
+    String topic;
+    String channel = "";
+    String value;
+    if (command instanceof Sub sub) {
+      topic = sub.topic().value();
+      channel = sub.channel().value();
+      value = sub.start();
+    } else {
+      CreateTopic create = (CreateTopic) command;
+      topic = create.topic().value();
+      value = "partition " + create.partition();
     }
+    String what = "TCP " + (command instanceof Sub sub ? sub.kind().name() : command.word());
+    return new Entry(
+        NodeClock.instant(), cut(who), what, topic, channel, "", cut(value), from, status);
+  }
 
-    private static Entry entry(Denial denial) {
-      return new Entry(
-          NodeClock.instant(),
-          cut(denial.caller()),
-          "TCP " + denial.command(),
-          denial.topic(),
-          denial.channel(),
-          "",
-          "",
-          denial.remoteIp(),
-          denial.isAuthenticated() ? 403 : 401);
-    }
+  private static Entry entry(Denial denial) {
+    return new Entry(
+        NodeClock.instant(),
+        cut(denial.caller()),
+        "TCP " + denial.command(),
+        denial.topic(),
+        denial.channel(),
+        "",
+        "",
+        denial.remoteIp(),
+        denial.isAuthenticated() ? 403 : 401);
+  }
 
-    private static String cut(String sent) {
-      String text = Secrets.maskCredentials(sent);
-      return text.length() > TEXT_LENGTH_MAX ? text.substring(0, TEXT_LENGTH_MAX) + "..." : text;
-    }
+  private static String cut(String sent) {
+    String text = Secrets.maskCredentials(sent);
+    return text.length() > TEXT_LENGTH_MAX ? text.substring(0, TEXT_LENGTH_MAX) + "..." : text;
+  }
 
   /** Throws an error if a change that begins now could not be logged. */
   static void requireRoom() {
@@ -152,7 +152,8 @@ public final class AuditLog {
     return new Audited(commands, recent, HttpRuntime.rejectionLimit());
   }
 
-  private record Audited(Administration commands, RecentAudit recent, LogLimit denials) implements Administration {
+  private record Audited(Administration commands, RecentAudit recent, LogLimit denials)
+      implements Administration {
     @Override
     public CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp) {
       return commands

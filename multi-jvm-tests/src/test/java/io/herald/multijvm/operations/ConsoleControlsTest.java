@@ -135,13 +135,16 @@ class ConsoleControlsTest {
     submit(page).click();
   }
 
-  /** Replaces the stream of a view with one result. */
+  /** Replaces a view with one result, whether it is streamed or requested once. */
   private static void simulate(Page page, String view, String json) {
     String event = "event: answer\ndata: " + json.replace("\n", "") + "\n\n";
     page.route(
         url -> url.contains("/view/" + view),
         route ->
-            route.fulfill(new FulfillOptions().setContentType("text/event-stream").setBody(event)));
+            route.fulfill(
+                route.request().resourceType().equals("eventsource")
+                    ? new FulfillOptions().setContentType("text/event-stream").setBody(event)
+                    : new FulfillOptions().setBody(json)));
   }
 
   @Test
@@ -429,7 +432,7 @@ class ConsoleControlsTest {
     assertThat(statistic(page, "Deferred")).hasText("≥ 7");
 
     simulate(page, "node?", "{\"problems\": []}");
-    page.route("**/view/nodes", route -> route.fulfill(new FulfillOptions().setBody(LOST_NODE)));
+    simulate(page, "nodes", LOST_NODE);
     page.route("**/do/**", route -> route.fulfill(new FulfillOptions().setBody("{}")));
     page.navigate(page.url() + "nodes/b%3A2");
     button(page, "Remove").click();

@@ -678,7 +678,8 @@ class ConsoleTest {
         .click();
     assertThat(node.getByRole(AriaRole.DIALOG)).containsText("Hide " + topic);
     button(node, "Cancel").click();
-    assertThat(node.getByText("No changes were made.")).isVisible();
+    assertThat(node.getByRole(AriaRole.DIALOG)).hasCount(0);
+    assertThat(BROKER.lookup().get("/lookup?topic=" + topic).json().path("producers")).hasSize(1);
   }
 
   /** Statistics refresh every two seconds, which used to clear the error. */
