@@ -1,7 +1,7 @@
 package io.herald.http;
 
 import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.READ_TOPIC;
+import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.broker.Broker;
@@ -36,7 +36,7 @@ record ScheduleRoutes(
 
   void addTo(RouteTable routes) {
     routes
-        .addOwn("GET", "/topic/schedule", READ_TOPIC, this::list)
+        .addOwn("GET", "/topic/schedule", SEARCH_TOPIC, this::list)
         .addOwnReading("POST", "/topic/schedule", ADMIN_TOPIC, this::set)
         .addOwn("POST", "/topic/schedule/delete", ADMIN_TOPIC, this::delete)
         .addOwn("POST", "/topic/schedule/run", ADMIN_TOPIC, this::run);

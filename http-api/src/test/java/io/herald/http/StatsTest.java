@@ -38,7 +38,7 @@ class StatsTest {
       "\"e2e_processing_latency\":{\"count\":0,\"percentiles\":null}";
 
   private static final String CONNECTIONS =
-      "\"connections\":{\"open\":1,\"clients\":0,\"rejected_total\":0,\"rejected_per_address\":0,"
+      "\"connections\":{\"open\":1,\"clients\":2,\"rejected_total\":0,\"rejected_per_address\":0,"
           + "\"failed_handshakes\":0,\"first_command_timeouts\":0}";
 
   private final TestNode node = TestNode.start();
