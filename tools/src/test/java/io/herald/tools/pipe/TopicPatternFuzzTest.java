@@ -8,8 +8,8 @@ import io.herald.testkit.fuzz.FuzzTarget;
 import java.util.List;
 
 /**
- * A pattern is rejected, or gives a valid name for every value, and no value can make the topic
- * ephemeral. An input is a pattern in one line, followed by the value of all its fields.
+ * A pattern is rejected, or gives a well-formed name for every value, and no value can make the
+ * topic ephemeral. An input is a pattern in one line, followed by the value of all its fields.
  */
 class TopicPatternFuzzTest extends FuzzTarget {
   @Override
@@ -30,8 +30,8 @@ class TopicPatternFuzzTest extends FuzzTarget {
       return false;
     }
     String name = pattern.name(field -> parts.length == 1 ? null : parts[1]);
-    assertThat(name).matches(TopicName::isValid);
-    assertThat(name.endsWith("#ephemeral")).isEqualTo(parts[0].endsWith("#ephemeral"));
+    // Not isValid: a value may make the name look like a token, which an output must reject.
+    assertThat(new TopicName(name).isEphemeral()).isEqualTo(parts[0].endsWith("#ephemeral"));
     return true;
   }
 }
