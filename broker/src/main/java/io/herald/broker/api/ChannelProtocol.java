@@ -47,9 +47,15 @@ public final class ChannelProtocol {
    * Allows the channel to read up to {@code offset}. The log ends at {@code tail}.
    *
    * @param deferrals known deferred messages, including those beyond {@code offset}
+   * @param uncounted the offsets that may have more of them, from before the partition started
    */
-  public record ReadableTo(long offset, long tail, List<DeferredSpan> deferrals)
-      implements Command {}
+  public record ReadableTo(
+      long offset, long tail, List<DeferredSpan> deferrals, OffsetRanges uncounted)
+      implements Command {
+    public ReadableTo(long offset, long tail, List<DeferredSpan> deferrals) {
+      this(offset, tail, deferrals, OffsetRanges.EMPTY);
+    }
+  }
 
   public record Ask(ChannelTask task, ReplyTarget replyTo) implements Command {}
 

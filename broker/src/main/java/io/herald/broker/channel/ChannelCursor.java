@@ -66,6 +66,7 @@ final class ChannelCursor {
   private final AtomicLong progress; // the persisted ack floor
   private final LeaderEpoch leaderEpoch;
   private final List<Runnable> drainers = new ArrayList<>();
+  private final List<Runnable> afterFlush = new ArrayList<>(); // of the next flush
   private KeptState<CursorEvent, CursorState> kept; // null for a volatile channel
   private CursorState opened;
   private CursorState unstored; // initial state; null once an event may have been stored
@@ -194,11 +195,15 @@ final class ChannelCursor {
   private void write(ChannelLedger ledger) {
     boolean isBusy = isFlushing || isSeeking();
     CursorAdvanced delta = isBusy || !leaderEpoch.isValid() ? null : ledger.delta();
+    List<Runnable> included = isBusy || afterFlush.isEmpty() ? List.of() : List.copyOf(afterFlush);
+    afterFlush.removeAll(included);
     if (delta == null) {
+      included.forEach(Runnable::run);
       answerDrainers();
     } else if (kept == null) {
       ledger.deltaConfirmed();
       progress.set(delta.ackFloor());
+      included.forEach(Runnable::run);
       answerDrainers();
     } else {
       isFlushing = true;
@@ -209,11 +214,11 @@ final class ChannelCursor {
             unstoredSince = 0;
             ledger.deltaConfirmed();
             progress.set(delta.ackFloor());
-            flushed(ledger);
+            flushed(ledger, included);
           },
           () -> {
             ledger.deltaFailed();
-            flushed(ledger);
+            flushed(ledger, included);
           });
     }
   }
@@ -229,9 +234,14 @@ final class ChannelCursor {
     append(parts.get(last), () -> (hasPartFailed ? onFailed : onPersisted).run(), onFailed);
   }
 
-  private void flushed(ChannelLedger ledger) {
+  private void flushed(ChannelLedger ledger, List<Runnable> included) {
     isFlushing = false;
-    if (!drainers.isEmpty()) {
+    included.forEach(Runnable::run);
+    flushIfAwaited(ledger);
+  }
+
+  private void flushIfAwaited(ChannelLedger ledger) {
+    if (!drainers.isEmpty() || !afterFlush.isEmpty()) {
       flush(ledger);
     }
   }
@@ -273,18 +283,18 @@ final class ChannelCursor {
     return leaderEpoch.isValid() ? answer : StatusReply.error(NOT_LEADER);
   }
 
-  void empty(long upTo, Consumer<StatusReply<Done>> done) {
-    store(new CursorEmptied(upTo), done);
-  }
-
-  private void store(CursorEvent event, Consumer<StatusReply<Done>> done) {
+  /** Replies after the next flush, which has the outcomes of the emptied messages. */
+  void empty(ChannelLedger ledger, long upTo, Consumer<StatusReply<Done>> done) {
     if (kept == null) {
       done.accept(StatusReply.ack());
       return;
     }
     append(
-        event,
-        () -> done.accept(StatusReply.ack()),
+        new CursorEmptied(upTo),
+        () -> {
+          afterFlush.add(() -> done.accept(StatusReply.ack()));
+          flush(ledger);
+        },
         () -> done.accept(ifLeader(StatusReply.error("the cursor could not be stored"))));
   }
 
@@ -312,9 +322,7 @@ final class ChannelCursor {
   void resume(ChannelLedger ledger, Runnable first) {
     suspensions--;
     first.run();
-    if (!drainers.isEmpty()) {
-      flush(ledger);
-    }
+    flushIfAwaited(ledger);
   }
 
   /**
@@ -345,9 +353,7 @@ final class ChannelCursor {
       progress.set(seek.isRewind() ? Math.min(progress.get(), seek.offset()) : seek.offset());
     }
     done.accept(ifLeader(StatusReply.ack()));
-    if (!drainers.isEmpty()) {
-      flush(ledger);
-    }
+    flushIfAwaited(ledger);
   }
 
   /**

@@ -101,6 +101,13 @@ final class ChannelOrder {
     ageFetch.closeStream();
   }
 
+  private void checkReminder(long offset, MessageBatch batch) {
+    if (batch.deferrals().dueMillisOf(offset) > 0) {
+      String key = batch.metadata().headers().keyOf(offset);
+      ledger.reminders().reread(offset, key, NodeClock.millis());
+    }
+  }
+
   private final class Learning implements MessageFetch.Receiver {
     private long[] offsets = {};
     private long[] hashes = {};
@@ -121,6 +128,7 @@ final class ChannelOrder {
     @Override
     public void take(long offset, MessageBatch batch, int position) {
       boolean isForIt = batch.metadata().isFor(context.spec().name());
+      checkReminder(offset, batch);
       add(offset, isForIt ? hash(batch, offset) : KeyOrder.NO_KEY);
     }
 
@@ -184,6 +192,7 @@ final class ChannelOrder {
       long now = NodeClock.millis();
       long born = batch.deliverableMillis(offset);
       if (order.isExpired(born, now)) {
+        checkReminder(offset, batch); // a canceled message does not expire
         expired.add(offset);
       } else {
         bornMillis = Math.min(bornMillis, born);

@@ -8,13 +8,15 @@ import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 
 /**
  * Counts deferred messages that have not been read yet, so that /stats reports them as deferred
- * instead of as depth until they are due. After a restart, they count as depth until they are read.
+ * instead of as depth until they are due. After a restart, {@link DeferredScan} finds them again.
  *
  * <p>The first messages are tracked individually, and later ones in a limited number of spans
  * (offset ranges with a message count), which are charged to a heap budget. The count of a span
@@ -123,6 +125,22 @@ public final class DeferredAhead {
       }
     }
     charge();
+  }
+
+  /** Takes over the messages of another instance, none of which may be known here. */
+  void takeFrom(DeferredAhead found, long nowMillis) {
+    discard(0, nowMillis);
+    List<DeferredSpan> all = new ArrayList<>(spans);
+    all.addAll(found.spans);
+    all.sort(Comparator.comparingLong(DeferredSpan::from));
+    found.release();
+    long knownBefore = knownTo;
+    int limit = limit();
+    spans.clear();
+    count = 0;
+    all.forEach(span -> append(span, limit));
+    knownTo = Math.max(knownTo, knownBefore);
+    discard(0, nowMillis);
   }
 
   /**

@@ -27,6 +27,7 @@ import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.format.DataFormat;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
 import io.herald.config.ChannelSettings.Unwanted;
@@ -72,6 +73,7 @@ final class Delivery {
   final BatchSource batches;
   final GiveUps giveUps;
   final ChannelRate rate;
+  final DeferredScan deferredScan;
   final UnreadableRanges unreadable;
   private final OrderingMonitor monitor;
   private final MessageFetch redeliveries;
@@ -114,6 +116,7 @@ final class Delivery {
   private long reportedDead;
   private long reportedExpired;
   private long reportedUnwanted;
+  private long reportedCanceled;
 
   Delivery(
       ChannelContext context,
@@ -139,6 +142,7 @@ final class Delivery {
     this.latency = stats.measureLatency(context.shared().broker()).orElse(null);
     this.durations = context.shared().stats().times();
     this.batches = new BatchSource(context, ledger, deferred);
+    this.deferredScan = new DeferredScan(context, ledger, deferred);
     this.oldest = new OldestMessage(context, ledger, batches, times, this.stats);
     this.giveUps = new GiveUps(context, this.stats);
     this.rate = new ChannelRate(context, ledger);
@@ -147,6 +151,9 @@ final class Delivery {
     this.waiting = new WaitingBatches(topic, ledger.order());
     this.redeliveries = new MessageFetch(context, unreadable, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
+    ledger
+        .reminders()
+        .use(context.spec().canceled(), offset -> filtered.metadata().headers().keyOf(offset));
     this.monitor = new OrderingMonitor(context, ledger, stats);
     this.delayLimit = new DelayLimit(ledger);
     this.spans = new SpanReader(context, unreadable, ledger.parked());
@@ -244,6 +251,7 @@ final class Delivery {
     outboxes.end(last);
     redeliveries.closeStream();
     spans.release();
+    deferredScan.release();
     order.release();
     waiting.clear();
     memory.release();
@@ -277,6 +285,7 @@ final class Delivery {
 
   void makeReadable(ChannelProtocol.ReadableTo readable) {
     stats.add(MESSAGES, batches.makeReadable(readable));
+    deferredScan.include(readable.uncounted(), readable.offset());
   }
 
   /** Sets the maximum age of delivered messages; zero = unlimited. */
@@ -426,6 +435,7 @@ final class Delivery {
     if (now >= finishUnwantedFromMillis()) {
       applyFilters(true);
     }
+    ledger.storeOutcomes(format.get().isAtLeast(DataFormat.V8));
     memory.limit();
     batches.skipUndeliverable();
     if (ledger.limitConsumers(now)) {
@@ -835,6 +845,8 @@ final class Delivery {
     reportedDead = report(Discards.Reason.DEAD_LETTERED, reportedDead, stats.value(DEAD_LETTERED));
     reportedExpired = report(Discards.Reason.EXPIRED, reportedExpired, stats.value(EXPIRED));
     reportedUnwanted = report(Discards.Reason.FILTERED, reportedUnwanted, ledger.unwantedCount());
+    reportedCanceled =
+        report(Discards.Reason.CANCELED, reportedCanceled, ledger.reminders().canceledCount());
   }
 
   private long report(Discards.Reason reason, long reported, long count) {

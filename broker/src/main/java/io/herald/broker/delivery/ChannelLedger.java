@@ -85,6 +85,7 @@ public final class ChannelLedger {
   final PendingDeadLetters deadLetters;
   final ParkedMessages parked;
   final KeyOrder order;
+  final Reminders reminders;
   private final Isolation isolation;
   private final Counters recoveredCounters;
   private OffsetRanges lost = OffsetRanges.EMPTY;
@@ -115,6 +116,7 @@ public final class ChannelLedger {
     order = new KeyOrder(this, rule);
     window = new InFlightWindow(this, random);
     parked = new ParkedMessages(this, recovered.parked());
+    reminders = new Reminders(this);
     newMessages = new NewMessages(this, recovered);
     redeliveries.recover(recovered, order);
     order.configure(rule);
@@ -352,6 +354,7 @@ public final class ChannelLedger {
         + deadLetters.heapBytes()
         + parked.heapBytes()
         + order.heapBytes()
+        + reminders.heapBytes()
         + (long) STORED_MESSAGE_BYTES * messages.count()
         + (long) CANCELLED_BYTES * newMessages.cancelled.rangeCount();
   }
@@ -470,8 +473,9 @@ public final class ChannelLedger {
 
   /**
    * Checks whether a message fetched for redelivery may be delivered now. If not, it is deferred
-   * until it is due, skipped because it is for another channel, or queued for its ordering key.
-   * These checks already ran when it was first read, but a power failure can lose their results.
+   * until it is due, skipped because it is for another channel or canceled, or queued for its
+   * ordering key. These checks may have run when it was first read, but a power failure can lose
+   * their results.
    *
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
    */
@@ -483,6 +487,10 @@ public final class ChannelLedger {
       finishFetched(offset);
       changes.skipped(offset, offset + 1);
       return false;
+    } else if (dueMillis > 0 && messages.failures(slot) == 0 && reminders.isCanceled(offset)) {
+      finishFetched(offset);
+      reminders.dropped(offset, nowMillis);
+      return false;
     } else if (!order.admits(offset, slot)) {
       return false;
     } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
@@ -492,6 +500,7 @@ public final class ChannelLedger {
       return true;
     }
     redeliveries.deferAsNew(offset, dueMillis);
+    reminders.deferred(offset);
     changes.changed(offset);
     return false;
   }
@@ -609,6 +618,10 @@ public final class ChannelLedger {
     return order;
   }
 
+  public Reminders reminders() {
+    return reminders;
+  }
+
   /** Defers a message that was taken from {@link #deadLetters} and resets its attempt count. */
   public void deferAsNew(long offset, long dueMillis) {
     if (deadLetters.isInProgress(offset)) {
@@ -686,7 +699,8 @@ public final class ChannelLedger {
     return isDropped;
   }
 
-  private boolean remove(long offset) {
+  /** Like {@link #drop}, but the caller records the outcome. */
+  boolean remove(long offset) {
     return offset >= messages.end()
         ? newMessages.cancel(offset)
         : order.drop(offset) || redeliveries.drop(offset, changes);
@@ -952,6 +966,11 @@ public final class ChannelLedger {
     }
   }
 
+  /** Sets whether flushes have outcomes and the reasons of blocked messages (data format 8). */
+  public void storeOutcomes(boolean isOn) {
+    changes.storesOutcomes = isOn;
+  }
+
   public boolean hasChanges() {
     return changes.isPresent();
   }
@@ -965,6 +984,7 @@ public final class ChannelLedger {
     messages.shrink();
     redeliveries.shrink();
     deadLetters.shrink();
+    reminders.shrink();
     return changes.begin(counters());
   }
 

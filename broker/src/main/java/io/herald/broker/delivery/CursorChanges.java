@@ -12,6 +12,7 @@ import io.herald.persistence.cursor.DeferredSpan;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.OffsetTally;
 import io.herald.persistence.cursor.PendingMessages;
+import io.herald.persistence.cursor.StoredOutcomes;
 import io.herald.persistence.timeline.MessageEvent;
 import java.util.Arrays;
 import java.util.function.LongSupplier;
@@ -38,6 +39,7 @@ final class CursorChanges {
   private long begunNumber; // see CursorAdvanced.number
   private long confirmedNumber;
   private boolean isDirty;
+  boolean storesOutcomes; // and the reasons of blocked messages
   private boolean isRequired; // whether to flush even if no message has changed
   private long droppedCount;
   private long flushedDroppedCount;
@@ -154,7 +156,15 @@ final class CursorChanges {
     if (inProgress != null) {
       return null;
     }
-    inProgress = drain(counters);
+    PendingMessages pending = changed.drain();
+    boolean isComplete = changed.isEmpty();
+    inProgress = isComplete ? drain(pending, counters) : partialFlush(pending, counters);
+    if (inProgress != null && storesOutcomes) {
+      inProgress =
+          inProgress.explained(
+              isComplete ? outcomes.drain(hasRetired(inProgress)) : StoredOutcomes.Changes.NONE,
+              ledger.deadLetters.reasons(pending));
+    }
     if (inProgress != null && ledger.order.isOn()) {
       // Number the flushes, so that recovery can detect a lost one. Otherwise, a key's later
       // messages could count as finished while its earlier ones are redelivered, out of order.
@@ -163,11 +173,11 @@ final class CursorChanges {
     return inProgress;
   }
 
-  private CursorAdvanced drain(Counters counters) {
-    PendingMessages pending = changed.drain();
-    if (!changed.isEmpty()) {
-      return partialFlush(pending, counters);
-    }
+  private static boolean hasRetired(CursorAdvanced flush) {
+    return !flush.dead().isEmpty() || !flush.expired().isEmpty() || !flush.skipped().isEmpty();
+  }
+
+  private CursorAdvanced drain(PendingMessages pending, Counters counters) {
     isDirty = false;
     ledger.order.flushBegan();
     long floor = ledger.ackFloor();
@@ -234,6 +244,7 @@ final class CursorChanges {
     expired.restartedAt(offset);
     skipped.restartedAt(offset);
     outcomes.removeFrom(offset);
+    isRequired |= storesOutcomes && !seek.isRewind();
     flushedFloor = seek.isRewind() ? Math.min(flushedFloor, offset) : offset;
     flushedReadTo = seek.isRewind() ? Math.min(flushedReadTo, offset) : offset;
     isDirty =
@@ -246,6 +257,7 @@ final class CursorChanges {
   void confirmed() {
     if (inProgress != null) {
       confirmedNumber = Math.max(confirmedNumber, inProgress.number());
+      outcomes.confirmed(inProgress.outcomes());
       flushedFloor = inProgress.ackFloor();
       flushedReadTo = inProgress.readTo();
       flushedDroppedCount = inProgress.dropped();
@@ -259,6 +271,8 @@ final class CursorChanges {
       return;
     }
     isDirty = true;
+    isRequired |= storesOutcomes;
+    outcomes.failed(inProgress.outcomes());
     OffsetRanges ranges = inProgress.finished();
     for (int i = 0; i < ranges.rangeCount(); i++) {
       finished.add(ranges.start(i), ranges.end(i));

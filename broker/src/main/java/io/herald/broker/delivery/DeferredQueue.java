@@ -2,18 +2,29 @@ package io.herald.broker.delivery;
 
 import java.util.Arrays;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.PriorityQueue;
+import java.util.Set;
 import java.util.function.LongBinaryOperator;
 import java.util.function.LongPredicate;
 
-/** Deferred offsets, in a binary min-heap ordered by due time and offset. */
+/**
+ * Deferred offsets, in a binary min-heap ordered by due time and offset. Finding an offset needs a
+ * scan, so removed ones stay in the heap until they reach its top or many have piled up.
+ */
 final class DeferredQueue {
+  private static final int REMOVED_BYTES = 64;
+
+  /** The heap is rebuilt once more than one in this many entries is removed. */
+  private static final int REMOVED_ONE_IN = 16;
+
   private long[] dues = new long[1];
   private long[] offsets = new long[1];
-  private int size;
+  private int size; // including the removed offsets
+  private Set<Long> removed = Set.of();
 
   int size() {
-    return size;
+    return size - removed.size();
   }
 
   /** When the first message is due, in epoch milliseconds; Long.MAX_VALUE if there is none. */
@@ -22,6 +33,9 @@ final class DeferredQueue {
   }
 
   void add(long offset, long due) {
+    if (!removed.isEmpty() && removed.contains(offset)) {
+      purge();
+    }
     if (size == dues.length) {
       dues = Arrays.copyOf(dues, 2 * size);
       offsets = Arrays.copyOf(offsets, 2 * size);
@@ -30,7 +44,7 @@ final class DeferredQueue {
   }
 
   long heapBytes() {
-    return 2L * Long.BYTES * dues.length;
+    return 2L * Long.BYTES * dues.length + (long) REMOVED_BYTES * removed.size();
   }
 
   void shrink() {
@@ -43,8 +57,10 @@ final class DeferredQueue {
   /** Removes the offset that is due first; the queue must not be empty. */
   long removeFirst() {
     long first = offsets[0];
-    size--;
-    siftDown(0, dues[size], offsets[size]);
+    do {
+      size--;
+      siftDown(0, dues[size], offsets[size]);
+    } while (!removed.isEmpty() && removed.remove(offsets[0]));
     return first;
   }
 
@@ -53,6 +69,7 @@ final class DeferredQueue {
    * part of the heap, because the next offset is always a child of one already found.
    */
   long[] first(int max) {
+    purge();
     long[] first = new long[Math.min(Math.max(0, max), size)];
     PriorityQueue<Integer> candidates =
         new PriorityQueue<>(
@@ -72,40 +89,45 @@ final class DeferredQueue {
 
   /** All offsets, in no particular order. */
   long[] all() {
+    purge();
     return Arrays.copyOf(offsets, size);
   }
 
-  /** Removes an offset; scans the whole queue. */
+  /** Removes an offset, which must be in the queue. */
   void remove(long wanted) {
-    for (int i = 0; i < size; i++) {
-      if (offsets[i] == wanted) {
-        size--;
-        long due = dues[size];
-        long offset = offsets[size];
-        if (i < size && i > 0 && before(due, offset, (i - 1) / 2)) {
-          siftUp(i, due, offset);
-        } else if (i < size) {
-          siftDown(i, due, offset);
-        }
-        return;
-      }
+    if (offsets[0] == wanted) {
+      var unused = removeFirst();
+      return;
+    }
+    removed = removed.isEmpty() ? new HashSet<>() : removed;
+    removed.add(wanted);
+    if (removed.size() > size / REMOVED_ONE_IN) {
+      purge();
+    }
+  }
+
+  private void purge() {
+    if (!removed.isEmpty()) {
+      removeIf(offset -> false);
     }
   }
 
   void removeIf(LongPredicate isRemoved) {
     int kept = 0;
     for (int i = 0; i < size; i++) {
-      if (!isRemoved.test(offsets[i])) {
+      if (!removed.contains(offsets[i]) && !isRemoved.test(offsets[i])) {
         dues[kept] = dues[i];
         offsets[kept++] = offsets[i];
       }
     }
     size = kept;
+    removed = Set.of();
     reorder();
   }
 
   /** Replaces each due time with {@code change(offset, due)}. */
   void changeDues(LongBinaryOperator change) {
+    purge();
     for (int i = 0; i < size; i++) {
       dues[i] = change.applyAsLong(offsets[i], dues[i]);
     }

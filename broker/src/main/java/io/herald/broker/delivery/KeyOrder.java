@@ -545,7 +545,7 @@ public final class KeyOrder {
       messages.forEach(
           (offset, slots, index) -> {
             boolean isDelayed = slots.state[index] == DEFERRED && slots.attempts[index] > 0;
-            if (offset >= from && (isDelayed || isStalled(slots.state[index]))) {
+            if (offset >= from && (isDelayed || isStalledState(slots.state[index]))) {
               slotted.add(offset);
             }
           });
@@ -557,7 +557,7 @@ public final class KeyOrder {
     return LongStream.concat(some, LongStream.of(others)).sorted().limit(max).toArray();
   }
 
-  private static boolean isStalled(byte state) {
+  private static boolean isStalledState(byte state) {
     return state == BLOCKED || state == WAITING_FOR_KEY;
   }
 
@@ -569,7 +569,7 @@ public final class KeyOrder {
   /** Expires these messages, which {@link #stalled} returned, unless they have resumed since. */
   public void expire(long[] offsets) {
     for (long offset : offsets) {
-      if (lose(offset)) {
+      if (isStalled(offset) && ledger.remove(offset)) {
         changes.expired(offset, offset + 1);
       }
     }
@@ -585,8 +585,11 @@ public final class KeyOrder {
 
   /** Finishes a lost message, if it is still blocking its ordering key or waiting for it. */
   public boolean lose(long offset) {
-    return (waiting.contains(offset) || isStalled(messages.state(messages.find(offset))))
-        && ledger.drop(offset, Outcome.LOST, 0);
+    return isStalled(offset) && ledger.drop(offset, Outcome.LOST, 0);
+  }
+
+  private boolean isStalled(long offset) {
+    return waiting.contains(offset) || isStalledState(messages.state(messages.find(offset)));
   }
 
   /** Finishes a message if it is in {@link #waiting}; returns whether it was. */

@@ -29,6 +29,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private final InFlightWindow window;
   private final ParkedMessages parked;
   private final KeyOrder order;
+  private final Reminders reminders;
 
   /** Messages that were cancelled, redriven or emptied before the channel read them. */
   OffsetRanges cancelled;
@@ -50,6 +51,7 @@ final class NewMessages implements Dispatcher.Allotment {
     this.window = ledger.window;
     this.parked = ledger.parked;
     this.order = ledger.order;
+    this.reminders = ledger.reminders;
     this.cancelled = recovered.acked().within(recovered.readTo(), Long.MAX_VALUE);
   }
 
@@ -74,7 +76,8 @@ final class NewMessages implements Dispatcher.Allotment {
     given = 0;
     long end = base + count;
     boolean isOld = isExpired(publishedMillis, now);
-    long notBefore = parked.passUpTo(isOld ? now - ttlMillis : now);
+    long passed = parked.passUpTo(isOld ? now - ttlMillis : now);
+    long notBefore = reminders.markers().isEmpty() ? passed : 0; // markers cancel overdue ones too
     int deferral = deferrals.nextWaiting(0, base, notBefore);
     while (messages.end() < end && !mustWait() && !yields(messages.end() - base)) {
       long at = messages.end();
@@ -166,6 +169,11 @@ final class NewMessages implements Dispatcher.Allotment {
     if (!hasKey && parked.park(offset, due, now)) {
       countIfUnkeyed(hash);
       return true;
+    } else if (reminders.isCanceled(offset)) {
+      messages.append(1, FINISHED, 0, -1, 0, 0);
+      changes.finished(offset);
+      reminders.dropped(offset, now);
+      return true;
     } else if (isExpired(Math.max(publishedMillis, due), now)) {
       return expire(offset, 1) == 1;
     } else if (due <= now) {
@@ -178,6 +186,7 @@ final class NewMessages implements Dispatcher.Allotment {
     countIfUnkeyed(hash);
     messages.append(1, DEFERRED, 0, -1, due, 0);
     redeliveries.defer(offset, due);
+    reminders.deferred(offset);
     changes.changed(offset);
     return true;
   }

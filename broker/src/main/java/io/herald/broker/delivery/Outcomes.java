@@ -2,22 +2,27 @@ package io.herald.broker.delivery;
 
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.StoredOutcomes;
 import java.util.ArrayDeque;
 import java.util.Deque;
-import java.util.EnumMap;
 import java.util.Locale;
-import java.util.Map;
 
 /**
  * Remembers how a channel's messages ended, for tracing. Every outcome except a FIN is recorded, so
- * a FIN costs nothing, and a recent message without a record was finished by a consumer. Records
- * are bounded and not persisted, so the outcome of old messages is unknown. Not thread-safe.
+ * a FIN costs nothing, and a message without a record was finished by a consumer. The cursor stores
+ * the records ({@link StoredOutcomes}), but not their times. Not thread-safe.
  */
 public final class Outcomes {
-  /** How many offset ranges are remembered for each outcome; the oldest is forgotten first. */
-  static final int RUNS_MAX = 256;
+  /** How many of the latest outcomes keep their time. */
+  private static final int TIMED_MAX = 256;
 
-  private static final int RUN_BYTES = 48;
+  private static final int TIMED_BYTES = 56;
+
+  /** How many finished ranges of a cursor without outcomes are listed as unknown one by one. */
+  private static final int EARLIER_MAX = 256;
+
+  /** Ascending records of one outcome are collected, and added this many at a time. */
+  private static final int FRESH_MAX = 1024;
 
   /** How a message ended. If several outcomes are recorded for it, the one declared first wins. */
   public enum Outcome {
@@ -51,80 +56,126 @@ public final class Outcomes {
     static final Ending UNKNOWN = new Ending(Outcome.ENDED, 0);
   }
 
-  private static final class Run {
-    final long from;
-    final long atMillis;
-    long to;
+  private record Timed(long offset, Ending ending) {}
 
-    Run(long from, long to, long atMillis) {
-      this.from = from;
-      this.to = to;
-      this.atMillis = atMillis;
-    }
-  }
-
-  private Map<Outcome, Deque<Run>> runs = Map.of(); // oldest first; most channels have none
-  private long completeFrom;
-  private int runCount;
+  private final Deque<Timed> timed = new ArrayDeque<>(0); // oldest first
+  private StoredOutcomes known;
+  private StoredOutcomes unstored = StoredOutcomes.NONE;
+  private long rangeCount; // of known
+  private long begunVersion;
+  private long confirmedVersion;
+  private OffsetRanges.Builder fresh; // in neither known nor unstored; null = none
+  private Outcome freshOutcome;
+  private long freshEnd;
+  private int freshCount;
 
   Outcomes(CursorState recovered) {
-    completeFrom = recovered.ackFloor();
-    add(Outcome.ENDED, recovered.acked());
+    known = recovered.outcomes();
+    rangeCount = known.rangeCount();
+    begunVersion = known.version();
+    confirmedVersion = begunVersion;
+    if (known.version() == 0) {
+      OffsetRanges ended = recovered.acked();
+      int unlisted = ended.rangeCount() - EARLIER_MAX;
+      known = known.raisedTo(0, unlisted > 0 ? ended.end(unlisted - 1) : recovered.ackFloor());
+      add(Outcome.ENDED, ended.within(known.unknownTo(), Long.MAX_VALUE));
+    }
+    add(Outcome.ENDED, known.unsure());
   }
 
   /** Records the outcome of one message; {@code atMillis} is 0 if the time is unknown. */
   void add(Outcome outcome, long offset, long atMillis) {
-    add(outcome, offset, offset + 1, atMillis);
+    addRange(outcome, offset, offset + 1);
+    if (atMillis != 0) {
+      if (timed.size() == TIMED_MAX) {
+        timed.removeFirst();
+      }
+      timed.addLast(new Timed(offset, new Ending(outcome, atMillis)));
+    }
   }
 
   void add(Outcome outcome, OffsetRanges offsets) {
     for (int range = 0; range < offsets.rangeCount(); range++) {
-      add(outcome, offsets.start(range), offsets.end(range), 0);
+      addRange(outcome, offsets.start(range), offsets.end(range));
     }
   }
 
-  private void add(Outcome outcome, long from, long to, long atMillis) {
-    if (runs.isEmpty()) {
-      runs = new EnumMap<>(Outcome.class);
+  private void addRange(Outcome outcome, long from, long to) {
+    if (outcome != freshOutcome || from < freshEnd || freshCount == FRESH_MAX) {
+      addFresh();
     }
-    Deque<Run> latest = runs.computeIfAbsent(outcome, any -> new ArrayDeque<>(1));
-    Run last = latest.peekLast();
-    if (last != null && last.to == from && last.atMillis == atMillis) {
-      last.to = to;
-      return;
+    fresh = fresh == null ? new OffsetRanges.Builder(1) : fresh;
+    fresh.append(from, to);
+    freshOutcome = outcome;
+    freshEnd = to;
+    freshCount++;
+  }
+
+  private void addFresh() {
+    if (fresh != null) {
+      StoredOutcomes more = StoredOutcomes.of(freshOutcome.word(), fresh.build());
+      known = known.with(more);
+      unstored = unstored.with(more);
+      rangeCount = known.rangeCount();
+      fresh = null;
+      freshCount = 0;
     }
-    if (latest.size() == RUNS_MAX) {
-      completeFrom = Math.max(completeFrom, latest.removeFirst().to);
-    } else {
-      runCount++;
-    }
-    latest.addLast(new Run(from, to, atMillis));
   }
 
   /** Forgets the messages from this offset on, because they will be delivered again. */
   void removeFrom(long offset) {
-    completeFrom = Math.min(completeFrom, offset);
-    runCount = 0;
-    for (Deque<Run> latest : runs.values()) {
-      latest.removeIf(run -> run.from >= offset);
-      latest.forEach(run -> run.to = Math.min(run.to, offset));
-      runCount += latest.size();
-    }
+    addFresh();
+    known = known.below(offset);
+    unstored = unstored.below(offset);
+    rangeCount = known.rangeCount();
+    timed.removeIf(each -> each.offset() >= offset);
   }
 
   /** The outcome of a message that has ended, and is neither dead-lettered nor expired. */
   Ending of(long offset) {
-    for (Map.Entry<Outcome, Deque<Run>> each : runs.entrySet()) {
-      for (Run run : each.getValue()) {
-        if (run.from <= offset && offset < run.to) {
-          return new Ending(each.getKey(), run.atMillis);
-        }
+    for (Timed each : timed) {
+      if (each.offset() == offset) {
+        return each.ending();
       }
     }
-    return offset < completeFrom ? Ending.UNKNOWN : new Ending(Outcome.FINISHED, 0);
+    addFresh();
+    for (Outcome outcome : Outcome.values()) {
+      if (known.contains(outcome.word(), offset)) {
+        return new Ending(outcome, 0);
+      }
+    }
+    return offset < known.unknownTo() ? Ending.UNKNOWN : new Ending(Outcome.FINISHED, 0);
   }
 
+  /**
+   * Takes the outcomes for a flush. Report its result with {@link #confirmed} or {@link #failed}.
+   *
+   * @param hasOthers whether the flush lists dead, expired or foreign messages, so that losing it
+   *     would make them look finished too
+   */
+  StoredOutcomes.Changes drain(boolean hasOthers) {
+    addFresh();
+    boolean isNew = hasOthers || !unstored.byOutcome().isEmpty() || confirmedVersion == 0;
+    long version = isNew ? ++begunVersion : confirmedVersion;
+    StoredOutcomes added = unstored.raisedTo(version, known.unknownTo());
+    unstored = StoredOutcomes.NONE;
+    return new StoredOutcomes.Changes(confirmedVersion, added);
+  }
+
+  void confirmed(StoredOutcomes.Changes flushed) {
+    confirmedVersion = Math.max(confirmedVersion, flushed.added().version());
+  }
+
+  void failed(StoredOutcomes.Changes flushed) {
+    flushed
+        .added()
+        .byOutcome()
+        .forEach(
+            (outcome, offsets) -> unstored = unstored.with(StoredOutcomes.of(outcome, offsets)));
+  }
+
+  /** Includes the stored cursor's copy. */
   long heapBytes() {
-    return (long) RUN_BYTES * runCount;
+    return 2 * OffsetRanges.RANGE_BYTES * rangeCount + (long) TIMED_BYTES * timed.size();
   }
 }

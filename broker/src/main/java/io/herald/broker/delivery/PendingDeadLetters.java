@@ -4,14 +4,20 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.BLOCKED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEAD_LETTERING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
+import static io.herald.persistence.cursor.BlockedReasons.BLOCKED_DUE_MILLIS;
 
 import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
+import io.herald.persistence.cursor.BlockedReasons;
+import io.herald.persistence.cursor.PendingMessages;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.LongPredicate;
+import java.util.stream.Stream;
 
 /**
  * Messages that have reached the attempt limit. They wait in a queue until the dead-letter topic
@@ -23,9 +29,6 @@ import java.util.function.LongPredicate;
  */
 @SuppressWarnings("EnumOrdinal") // the ordinals of DeadLetterReason are never persisted
 public final class PendingDeadLetters {
-  /** The due time that marks a message as blocked in the stored cursor. */
-  static final long BLOCKED_DUE_MILLIS = 1;
-
   private static final int UNANSWERED_MAX = 1_000;
   private static final int ENTRY_BYTES = 96;
   private static final long ANY_CONSUMER = -1;
@@ -78,11 +81,31 @@ public final class PendingDeadLetters {
     }
   }
 
-  void recoverBlocked(long offset) {
+  /** Blocks a recovered message; {@code why} is null if the cursor has no reason for it. */
+  void recoverBlocked(long offset, String why) {
     int slot = messages.find(offset);
     messages.state(slot, BLOCKED);
+    Optional<DeadLetterReason> generic =
+        Stream.of(DeadLetterReason.values()).filter(each -> each.words.equals(why)).findAny();
     messages.slots(slot).consumer[UnfinishedMessages.index(slot)] =
-        DeadLetterReason.NOT_FINISHED.ordinal();
+        generic.orElse(DeadLetterReason.NOT_FINISHED).ordinal();
+    if (why != null && generic.isEmpty()) {
+      recordReason(offset, why, MemoryPressure.NONE);
+    }
+  }
+
+  /** The reasons of the blocked messages among those of a flush. */
+  BlockedReasons reasons(PendingMessages flushed) {
+    if (messages.count(BLOCKED) == 0) {
+      return BlockedReasons.NONE;
+    }
+    Map<Long, String> all = new HashMap<>();
+    for (int n = 0; n < flushed.size(); n++) {
+      if (isBlocked(flushed.offset(n))) {
+        all.put(flushed.offset(n), why(flushed.offset(n)));
+      }
+    }
+    return BlockedReasons.of(all);
   }
 
   /** Whether a message has failed and blocks later messages with its key. */
@@ -115,7 +138,7 @@ public final class PendingDeadLetters {
     reports.remove(offset); // a later delivery must not inherit this reason
   }
 
-  /** Whether any message has a failure reason. Reasons are kept only in memory. */
+  /** Whether any message has a failure reason. The cursor stores only some reasons. */
   public boolean hasReasons() {
     return !reasons.isEmpty();
   }

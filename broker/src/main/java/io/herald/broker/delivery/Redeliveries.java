@@ -8,6 +8,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_FOR_KEY;
 
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
+import io.herald.persistence.cursor.BlockedReasons;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.PendingMessages;
@@ -113,8 +114,8 @@ final class Redeliveries {
         if (failures > 0 && due == 0) { // a due time indicates a REQ
           messages.strikes(messages.find(offset), Strikes.RECOVERED);
         }
-        if (due == PendingDeadLetters.BLOCKED_DUE_MILLIS) {
-          deadLetters.recoverBlocked(offset);
+        if (due == BlockedReasons.BLOCKED_DUE_MILLIS) {
+          deadLetters.recoverBlocked(offset, cursor.reasons().byOffset().get(offset));
         } else if (due > 0) {
           defer(offset, due);
         } else {
@@ -341,7 +342,9 @@ final class Redeliveries {
     return messages.attempts(messages.find(offset)) == 0 ? 1 : 0;
   }
 
-  /** Finishes a waiting message without delivering it. Slow, because it scans the whole queue. */
+  /**
+   * Finishes a waiting message without delivering it. Unless it is deferred, this scans a queue.
+   */
   boolean drop(long offset, CursorChanges changes) {
     int slot = messages.find(offset);
     switch (messages.state(slot)) {

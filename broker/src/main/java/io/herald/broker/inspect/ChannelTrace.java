@@ -1,13 +1,17 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.delivery.Limits;
+import io.herald.broker.delivery.Outcomes.Ending;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.persistence.timeline.TimelineEntry;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * The state of a message in one channel.
@@ -39,6 +43,15 @@ public record ChannelTrace(
     Optional<String> reason,
     boolean mayBeDeadLettered) {
 
+  private static final Set<State> UNDELIVERED =
+      Set.of(
+          State.HELD,
+          State.UNREAD,
+          State.DEFERRED,
+          State.WAITING,
+          State.WAITING_FOR_KEY,
+          State.FETCHING);
+
   /** The trace of a message about which only the state and any due time are known. */
   static ChannelTrace of(
       ChannelName channel, State state, long dueMillis, List<TraceEvent> timeline) {
@@ -59,7 +72,7 @@ public record ChannelTrace(
 
   /**
    * The state as users see it. A message is {@code finished} only if a consumer is known to have
-   * finished it, either from the channel's memory or from the timeline.
+   * finished it, either from the channel's cursor or from the timeline.
    */
   public String word() {
     if (state != State.FINISHED) {
@@ -112,6 +125,32 @@ public record ChannelTrace(
         Optional.empty(),
         Optional.empty(),
         false);
+  }
+
+  /** Shows a message as canceled if the channel will drop it as soon as it reads it. */
+  ChannelTrace checkedAgainst(CanceledKeys markers, StoredMessage message) {
+    boolean isCanceled =
+        UNDELIVERED.contains(state)
+            && attempts == 0
+            && message.dueMillis() > 0
+            && markers.cancels(message.key(), MessageId.offset(message.id()));
+    return isCanceled ? ended(channel, new Ending(Outcome.CANCELED, 0), false) : this;
+  }
+
+  static ChannelTrace ended(ChannelName channel, Ending ending, boolean mayBeDeadLettered) {
+    return new ChannelTrace(
+        channel,
+        State.FINISHED,
+        0,
+        "",
+        "",
+        "",
+        ending.atMillis(),
+        0,
+        List.of(),
+        Optional.of(ending.outcome()),
+        Optional.empty(),
+        mayBeDeadLettered);
   }
 
   /** The trace of a message that is for another channel. */

@@ -1,5 +1,6 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.delivery.LedgerView;
 import io.herald.broker.delivery.LedgerView.MessageState;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
@@ -78,19 +79,7 @@ public final class ChannelView {
     if (isUnknown && offset < channel.startOffset()) {
       return ChannelTrace.of(name, State.BEFORE_START, 0, List.of());
     }
-    return new ChannelTrace(
-        name,
-        State.FINISHED,
-        0,
-        "",
-        "",
-        "",
-        ending.atMillis(),
-        0,
-        List.of(),
-        Optional.of(ending.outcome()),
-        Optional.empty(),
-        isUnknown && view.mayBeDeadLettered(offset));
+    return ChannelTrace.ended(name, ending, isUnknown && view.mayBeDeadLettered(offset));
   }
 
   /** Up to {@code limit} messages in a state, after skipping the first {@code passed}. */
@@ -115,7 +104,11 @@ public final class ChannelView {
           case GAVE_UP -> traced(channel.gaveUp());
         };
     boolean isPartial = state == PeekState.DEFERRED && spans().anyMatch(span -> span.count() > 1);
-    return new Listed(messages.skip(passed).limit(limit).toList(), total, isPartial);
+    return new Listed(
+        messages.skip(passed).limit(limit).toList(),
+        total,
+        isPartial,
+        channel.ledger().reminders().markers());
   }
 
   private Stream<Peeked> traced(long[] offsets) {
@@ -178,7 +171,7 @@ public final class ChannelView {
   private record Deferral(long offset, long dueMillis) {}
 
   /** A page of messages and their total count. If {@code isPartial}, the page may have gaps. */
-  record Listed(List<Peeked> messages, long total, boolean isPartial) {}
+  record Listed(List<Peeked> messages, long total, boolean isPartial, CanceledKeys markers) {}
 
   /** A message whose body has not been read yet. */
   record Peeked(long offset, ChannelTrace trace) {}

@@ -45,7 +45,7 @@ public record PeekChannel(
    *     segment is missing
    * @param isTruncated whether entries may be missing although the limit was not reached. A message
    *     is omitted if it is too large, is deferred and not tracked in memory, or turns out to be
-   *     deferred or for another channel
+   *     deferred, canceled or for another channel
    * @param seen number of messages that this request skipped or read
    * @param hasMore whether more messages follow
    * @param total number of messages in this state
@@ -108,7 +108,10 @@ public record PeekChannel(
             channel,
             replyTo,
             (inChannel, seen) ->
-                seen.complete(new ChannelView(channel, inChannel).peek(state, passed, limit + 1))),
+                inChannel.whenCounted(
+                    () ->
+                        seen.complete(
+                            new ChannelView(channel, inChannel).peek(state, passed, limit + 1)))),
         replyTo,
         listed -> read(access, passed, listed, replyTo));
   }
@@ -133,7 +136,8 @@ public record PeekChannel(
       int place = places.get(MessageId.offset(message.id()));
       ChannelTrace trace = peeked.get(place).trace().completedBy(message, now);
       boolean isLater = state == PeekState.READY && trace.state() == State.DEFERRED;
-      if (message.isFor(channel) && !isLater) {
+      boolean isCanceled = !trace.checkedAgainst(listed.markers(), message).equals(trace);
+      if (message.isFor(channel) && !isLater && !isCanceled) {
         entries.add(new ChannelPeek.Entry(message, trace, passed + place));
       }
     }

@@ -55,6 +55,7 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
                             ? new ChannelView(name, channel)
                                 .trace(offset, message.dueMillis())
                                 .completedBy(message, NodeClock.millis())
+                                .checkedAgainst(channel.ledger().reminders().markers(), message)
                                 .with(happened)
                             : ChannelTrace.notFor(name))),
         traces -> replyTo.answer(new MessageTrace(message, traces)));

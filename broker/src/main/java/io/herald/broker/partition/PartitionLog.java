@@ -863,6 +863,24 @@ final class PartitionLog {
   }
 
   /**
+   * The offsets that may have deferred messages which {@link #deferrals} lacks. Evicted segments
+   * are left out, because a count is not worth reading the archive at each start.
+   */
+  OffsetRanges uncountedDeferrals() {
+    long end = isEphemeral ? 0 : Math.min(tail, deferrals.firstOffset());
+    SegmentAges ages = ages();
+    OffsetRanges.Builder offsets = new OffsetRanges.Builder(0);
+    for (Segment each : manifest.state().segments()) {
+      if (each.baseOffset() < end
+          && !each.isEvicted()
+          && lastDueMillis(ages, each) > ages.nowMillis()) {
+        offsets.append(each.baseOffset(), Math.min(each.endOffset(), end));
+      }
+    }
+    return offsets.build();
+  }
+
+  /**
    * Seals the open segment now, or after the write in progress. Does nothing if the log is down.
    */
   void seal() {

@@ -16,12 +16,19 @@ final class RecentDeferrals {
 
   private final DeferredAhead deferrals;
   private long longestDelayMillis;
+  private long firstOffset = Long.MAX_VALUE;
 
   RecentDeferrals(TopicName topic) {
     deferrals = new DeferredAhead(DEFERRALS_MAX, HeapBudget.CHANNELS.of(topic));
   }
 
+  /** The first offset that was stored since the start; Long.MAX_VALUE if there is none. */
+  long firstOffset() {
+    return firstOffset;
+  }
+
   void add(MessageBatch batch) {
+    firstOffset = Math.min(firstOffset, batch.baseOffset());
     if (batch.deferrals().size() > 0 && batch.metadata().audience().isEmpty()) {
       deferrals.add(batch.deferrals(), NodeClock.millis());
       long delay = batch.deferrals().latestDueMillis() - batch.publishedMillis();

@@ -40,6 +40,11 @@ public interface ChannelAccess {
   /** Unread messages that are known to be deferred. The log may contain more of them. */
   List<DeferredSpan> unreadDeferred();
 
+  /**
+   * Runs {@code then} once a channel that has just started knows its deferred messages, or soon.
+   */
+  void whenCounted(Runnable then);
+
   /** Unread messages, except those known to be canceled, deferred or meant for other channels. */
   OffsetRanges unreadReady();
 

@@ -145,7 +145,7 @@ class ChannelCursorTest {
 
     /** Stores an event that changes nothing. */
     void write() {
-      cursor.empty(0, answers.ref()::tell);
+      cursor.empty(ledger, 0, answers.ref()::tell);
     }
 
     void stop() {
@@ -222,7 +222,7 @@ class ChannelCursorTest {
     Life first = start(0, 1000);
     first.state();
     StatusReply<?> emptied =
-        first.change(life -> life.cursor.empty(1000, life.answers.ref()::tell));
+        first.change(life -> life.cursor.empty(life.ledger, 1000, life.answers.ref()::tell));
     assertThat(emptied).isEqualTo(StatusReply.ack());
     first.stop();
     Life second = start(0, 1000);

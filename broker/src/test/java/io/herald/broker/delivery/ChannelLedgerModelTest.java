@@ -11,6 +11,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.OffsetTally;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.testkit.Seeds;
@@ -46,7 +47,8 @@ class ChannelLedgerModelTest {
   private Scan scan; // in progress
   private List<Long> fetched;
   private List<Long> toDeadLetter; // taken from the ledger
-  private final NavigableSet<Long> finishedByConsumers = new TreeSet<>(); // since the last crash
+  private final NavigableSet<Long> finishedByConsumers = new TreeSet<>();
+  private OffsetRanges mayBeUnknown; // messages whose outcome the ledger need not know
   private long consumersSeen;
   private boolean sampling;
   private boolean newAreStuck; // at the last offer, new messages could not use the capacity
@@ -89,6 +91,7 @@ class ChannelLedgerModelTest {
     limits = new Limits(300, 20_000, 600_000, parking);
     model = new NaiveChannel(limits, 1_000_000);
     cursor = new StoredCursor();
+    mayBeUnknown = OffsetRanges.EMPTY;
     sampling = random.nextInt(4) == 0;
     open();
     changeSettings();
@@ -109,7 +112,9 @@ class ChannelLedgerModelTest {
   private void open() {
     ledger = new ChannelLedger(limits, cursor.state(), random, Order.NONE, model.policy);
     model.chosenDue = offset -> ledger.view().at(offset).untilMillis();
-    finishedByConsumers.clear();
+    ledger.storeOutcomes(true);
+    finishedByConsumers.removeIf(at -> at >= model.read || model.unfinished.containsKey(at));
+    mayBeUnknown = mayBeUnknown.union(cursor.state().outcomes().unsure());
     flushing = null;
     scan = null;
     fetched = new ArrayList<>();
@@ -566,6 +571,9 @@ class ChannelLedgerModelTest {
 
   private void upheaval() {
     int dice = random.nextInt(10);
+    if (dice < 6) {
+      mayBeUnknown = mayBeUnknown.union(DeferredSpan.offsets(ledger.parked().spans()));
+    }
     if (dice < 2) {
       empty();
       return;
@@ -638,11 +646,8 @@ class ChannelLedgerModelTest {
     } else {
       ledger.seek(seek);
       finishedByConsumers.tailSet(offset, true).clear();
-      if (!model.remembered.counts().equals(model.storedCounts())) {
-        assertThat(ledger.hasChanges()).as("what retired is to be stored").isTrue();
-      } else if (!seek.isRewind()
-          && model.remembered.counts().equals(NaiveChannel.NOTHING_RETIRED)) {
-        assertThat(ledger.hasChanges()).as("changes after a seek").isFalse();
+      if (!model.remembered.counts().equals(model.storedCounts()) || !seek.isRewind()) {
+        assertThat(ledger.hasChanges()).as("what retired or was skipped is to be stored").isTrue();
       }
       newAreStuck = false;
     }
@@ -711,7 +716,7 @@ class ChannelLedgerModelTest {
     }
   }
 
-  /** The outcome may be unknown, but must not be wrong about whether there was a FIN. */
+  /** The outcome is rarely unknown, and never wrong about a FIN, even after crashes. */
   private void checkEnding(long offset) {
     LedgerView view = ledger.view();
     if (view.at(offset).place() == LedgerView.MessageState.Place.FINISHED
@@ -721,6 +726,8 @@ class ChannelLedgerModelTest {
         assertThat(outcome == Outcomes.Outcome.FINISHED)
             .as("%d is %s", offset, outcome)
             .isEqualTo(finishedByConsumers.contains(offset));
+      } else if (!mayBeUnknown.contains(offset) && !model.isForeign(offset)) {
+        assertThat(offset).as("an offset whose outcome is unknown").isLessThan(foldedTo());
       }
     }
   }

@@ -47,6 +47,9 @@ final class KeyedChannel {
     boolean mayBeFinished;
     boolean isDiscarded; // by an operator or the TTL, which other messages do not wait for
     boolean predatesOrder; // it was parked, or its FIN lost, from before the order changed
+    boolean isCanceled; // by a marker
+    boolean mayHaveFailed; // so that no marker applies
+    boolean hadFin;
     int deliveredIn = NEVER; // the epoch
   }
 
@@ -60,6 +63,7 @@ final class KeyedChannel {
   private final StoredCursor cursor = new StoredCursor();
   private final List<Unanswered> unanswered = new ArrayList<>();
   private final List<Long> fetched = new ArrayList<>();
+  private final CanceledKeys markers = new CanceledKeys();
   private ChannelLedger ledger;
   private Order order;
   private int epoch; // ends with a change of the order or a seek
@@ -85,6 +89,7 @@ final class KeyedChannel {
       step();
       if (!log.isEmpty()) {
         checkNotLost(random.nextInt(log.size()));
+        checkOutcome(random.nextInt(log.size()));
       }
       if (step % 200 == 0) {
         checkCounts();
@@ -101,6 +106,8 @@ final class KeyedChannel {
   private void open() {
     ledger = new ChannelLedger(limits, cursor.state(), random, order, policy);
     ledger.order().hashes(this::key);
+    ledger.reminders().use(markers, this::partitionKey);
+    ledger.storeOutcomes(true);
     ledger.limitAttempts(attemptsMax);
     ledger.ttl(ttl);
     if (isSelective) {
@@ -148,7 +155,7 @@ final class KeyedChannel {
 
   private void operate() {
     long consumer = 1L + random.nextInt(CONSUMERS);
-    switch (random.nextInt(9)) {
+    switch (random.nextInt(11)) {
       case 0 -> ledger.ready(consumer, random.nextInt(50));
       case 1 -> {
         ledger.respondingAt(now);
@@ -163,6 +170,7 @@ final class KeyedChannel {
         ledger.limitMemory(all[random.nextBoolean() ? 0 : random.nextInt(all.length)]);
       }
       case 6 -> checkNoKeyIsIdle();
+      case 7, 8 -> cancelKey();
       default -> drop();
     }
   }
@@ -228,6 +236,10 @@ final class KeyedChannel {
     };
   }
 
+  private String partitionKey(long offset) {
+    return at(offset).key == 0 ? "" : "key-" + at(offset).key;
+  }
+
   private long born(long offset) {
     return Math.max(at(offset).published, at(offset).due);
   }
@@ -253,6 +265,7 @@ final class KeyedChannel {
     }
     if (random.nextInt(5) == 0) { // as if they had been restored
       Origin origin = new Origin(1, 0, 2, random.nextInt(3));
+      log.subList((int) base, (int) end).forEach(message -> message.mayHaveFailed = true);
       ledger.offerTried((int) (end - base), origin, deferrals(base, end), at(base).published, now);
       LongStream.range(base, end).forEach(this::mayExpireSincePublish);
       return;
@@ -304,6 +317,8 @@ final class KeyedChannel {
   private void delivered(long consumer, long offset, int attempts) {
     assertThat(at(offset).due).as("due time of %d", offset).isLessThanOrEqualTo(now);
     assertThat(attempts).isPositive();
+    assertThat(mustBeDropped(offset)).as("%d is canceled", offset).isFalse();
+    at(offset).mayHaveFailed = true;
     long key = key(offset);
     for (long other = 0; key != KeyOrder.NO_KEY && other < ledger.readOffset(); other++) {
       if (other != offset && key(other) == key) {
@@ -312,6 +327,10 @@ final class KeyedChannel {
     }
     at(offset).deliveredIn = epoch;
     unanswered.add(new Unanswered(consumer, offset));
+  }
+
+  private boolean mustBeDropped(long offset) {
+    return at(offset).isCanceled && !at(offset).mayHaveFailed;
   }
 
   /** The invariant, for a message that is being delivered and another one with its key. */
@@ -366,7 +385,9 @@ final class KeyedChannel {
   }
 
   private void finish(Unanswered message) {
-    at(message.offset()).mayBeFinished |= ledger.finish(message.consumer(), message.offset());
+    boolean isFinished = ledger.finish(message.consumer(), message.offset());
+    at(message.offset()).mayBeFinished |= isFinished;
+    at(message.offset()).hadFin |= isFinished;
   }
 
   private void learn() {
@@ -375,6 +396,10 @@ final class KeyedChannel {
     } else {
       long[] hashes = LongStream.of(learning).map(this::key).toArray();
       int count = random.nextInt(10) == 0 ? learning.length / 2 : learning.length;
+      LongStream.of(learning)
+          .limit(count)
+          .filter(offset -> at(offset).due > 0 && !unreadable.contains(offset))
+          .forEach(offset -> ledger.reminders().reread(offset, partitionKey(offset), now));
       if (unreadable.isEmpty()) {
         ledger.order().learn(learning, hashes, count);
       }
@@ -447,6 +472,19 @@ final class KeyedChannel {
             : ledger.cancel(offset, at(offset).due, now))) {
       at(offset).isDiscarded = true;
     }
+  }
+
+  private void cancelKey() {
+    long recent = log.size() - 1L - random.nextInt(30);
+    if (recent < 0 || at(recent).key == 0) {
+      return;
+    }
+    for (Message message : log) {
+      message.isCanceled |= message.key == at(recent).key && message.due > 0;
+      message.isDiscarded |= message.isCanceled;
+    }
+    markers.add(partitionKey(recent), log.size());
+    ledger.reminders().keyCanceled(partitionKey(recent), now);
   }
 
   private void empty() {
@@ -559,6 +597,15 @@ final class KeyedChannel {
     }
   }
 
+  /** Not even a lost flush may make a discarded message look finished. */
+  private void checkOutcome(long offset) {
+    if (place(offset) == Place.FINISHED && !isParked(offset) && !at(offset).hadFin) {
+      assertThat(ledger.view().ending(offset).outcome())
+          .as("the outcome of %d", offset)
+          .isNotEqualTo(Outcomes.Outcome.FINISHED);
+    }
+  }
+
   private void checkCounts() {
     LedgerView view = ledger.view();
     LedgerCounts counts = view.counts();
@@ -611,6 +658,7 @@ final class KeyedChannel {
         assertThat(place(offset))
             .as("%d is the first of its key", offset)
             .isIn(Place.IN_FLIGHT, Place.DEFERRED, Place.BLOCKED, Place.DEAD_LETTERING);
+        assertThat(mustBeDropped(offset)).as("%d is canceled, but holds its key", offset).isFalse();
       }
     }
   }

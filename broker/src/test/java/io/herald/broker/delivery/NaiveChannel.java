@@ -141,9 +141,6 @@ final class NaiveChannel {
   /** In place of a message's due time: it is for another channel. */
   static final long FOREIGN = -1;
 
-  /** See {@link Remembered#counts}. */
-  static final List<Long> NOTHING_RETIRED = List.of(0L, 0L, 0L, 0L);
-
   final Limits limits;
   final List<Long> log = new ArrayList<>(); // due time of every published message, 0 = not deferred
   final List<Long> published = new ArrayList<>(); // publish times

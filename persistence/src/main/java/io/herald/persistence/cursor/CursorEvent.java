@@ -48,6 +48,8 @@ public sealed interface CursorEvent {
    * @param follows the number of an earlier flush that this flush depends on, or 0 if there is
    *     none. If the earlier flush was lost, its messages are redelivered. Only this flush's ack
    *     floor is applied then, so that later messages with the same keys are redelivered too
+   * @param outcomes how the messages ended that neither a consumer finished nor are listed above
+   * @param reasons why the messages in {@code pending} that are blocked have failed
    */
   record CursorAdvanced(
       long ackFloor,
@@ -62,7 +64,9 @@ public sealed interface CursorEvent {
       Counters counters,
       DeferredSpan.Changes parked,
       long number,
-      long follows)
+      long follows,
+      StoredOutcomes.Changes outcomes,
+      BlockedReasons reasons)
       implements CursorEvent, LazilyStored {
 
     /** Creates a cursor flush that can be applied even if earlier flushes were lost. */
@@ -79,8 +83,21 @@ public sealed interface CursorEvent {
         Counters counters,
         DeferredSpan.Changes parked) {
       this(
-          ackFloor, finished, readTo, pending, dead, expired, dropped, skipped, readFrom, counters,
-          parked, 0, 0);
+          ackFloor,
+          finished,
+          readTo,
+          pending,
+          dead,
+          expired,
+          dropped,
+          skipped,
+          readFrom,
+          counters,
+          parked,
+          0,
+          0,
+          StoredOutcomes.Changes.NONE,
+          BlockedReasons.NONE);
     }
 
     public CursorAdvanced(
@@ -108,6 +125,19 @@ public sealed interface CursorEvent {
     }
 
     public CursorAdvanced numbered(long newNumber, long newFollows) {
+      return with(newNumber, newFollows, outcomes, reasons);
+    }
+
+    /** A copy for data format 8. */
+    public CursorAdvanced explained(StoredOutcomes.Changes newOutcomes, BlockedReasons newReasons) {
+      return with(number, follows, newOutcomes, newReasons);
+    }
+
+    private CursorAdvanced with(
+        long newNumber,
+        long newFollows,
+        StoredOutcomes.Changes newOutcomes,
+        BlockedReasons newReasons) {
       return new CursorAdvanced(
           ackFloor,
           finished,
@@ -121,7 +151,9 @@ public sealed interface CursorEvent {
           counters,
           parked,
           newNumber,
-          newFollows);
+          newFollows,
+          newOutcomes,
+          newReasons);
     }
 
     @Override
@@ -131,7 +163,8 @@ public sealed interface CursorEvent {
           + finished.rangeCount()
           + dead.rangeCount()
           + expired.rangeCount()
-          + skipped.rangeCount();
+          + skipped.rangeCount()
+          + outcomes.added().rangeCount();
     }
 
     /**
@@ -174,7 +207,9 @@ public sealed interface CursorEvent {
           counters,
           isFirst ? parked : DeferredSpan.Changes.NONE,
           to == Long.MAX_VALUE ? number : 0,
-          follows);
+          follows,
+          to == Long.MAX_VALUE ? outcomes : StoredOutcomes.Changes.NONE,
+          isFirst ? reasons : BlockedReasons.NONE);
     }
   }
 

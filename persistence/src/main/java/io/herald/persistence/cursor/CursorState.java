@@ -28,6 +28,8 @@ import java.util.stream.IntStream;
  *     avoid fragmenting it
  * @param flushNumber the highest {@link CursorAdvanced#number} that was applied
  * @param seeks the number of seeks on the channel, and the target of the latest seek
+ * @param outcomes how the finished messages have ended
+ * @param reasons why the blocked messages have failed
  */
 public record CursorState(
     long ackFloor,
@@ -39,7 +41,9 @@ public record CursorState(
     Counters counters,
     List<DeferredSpan> parked,
     long flushNumber,
-    Seeks seeks) {
+    Seeks seeks,
+    StoredOutcomes outcomes,
+    BlockedReasons reasons) {
 
   /**
    * The seeks of a channel, each of which may cause finished messages to be delivered again.
@@ -80,7 +84,19 @@ public record CursorState(
       long replayedTo,
       Counters counters,
       List<DeferredSpan> parked) {
-    this(ackFloor, acked, readTo, pending, retired, replayedTo, counters, parked, 0, Seeks.NONE);
+    this(
+        ackFloor,
+        acked,
+        readTo,
+        pending,
+        retired,
+        replayedTo,
+        counters,
+        parked,
+        0,
+        Seeks.NONE,
+        StoredOutcomes.NONE,
+        BlockedReasons.NONE);
   }
 
   /** Whether it has due times but no longest delay, as the first layout of format 4 stored it. */
@@ -120,7 +136,7 @@ public record CursorState(
 
   /** The number of entries in the cursor's collections, as a measure of its stored size. */
   public long entryCount() {
-    return (long) acked.rangeCount() + pending.size() + parked.size();
+    return (long) acked.rangeCount() + pending.size() + parked.size() + outcomes.rangeCount();
   }
 
   public CursorState apply(CursorEvent event) {
@@ -138,7 +154,42 @@ public record CursorState(
         counted,
         next.parked,
         Math.max(flushNumber, number),
-        seeksAfter(event));
+        seeksAfter(event),
+        outcomesAfter(event),
+        reasons.with(
+            event instanceof CursorAdvanced flush ? flush.reasons() : BlockedReasons.NONE,
+            next.pending));
+  }
+
+  private StoredOutcomes outcomesAfter(CursorEvent event) {
+    if (event instanceof CursorAdvanced flush) {
+      return outcomesAfterFlush(flush);
+    } else if (event instanceof CursorEmptied emptied) {
+      return outcomes.unsureOf(ackFloor, emptied.upTo());
+    } else if (event instanceof CursorSeeked seeked) {
+      StoredOutcomes kept = outcomes.below(seeked.offset());
+      return seeked.isRewind() ? kept : kept.unsureOf(ackFloor, seeked.offset());
+    }
+    return event instanceof CursorRewound rewound
+        ? outcomes.below(rewound.tail())
+        : StoredOutcomes.NONE;
+  }
+
+  private StoredOutcomes outcomesAfterFlush(CursorAdvanced flush) {
+    StoredOutcomes added = flush.outcomes().added();
+    OffsetRanges finished = flush.finished();
+    long end =
+        Math.max(flush.readTo(), finished.isEmpty() ? 0 : finished.end(finished.rangeCount() - 1));
+    if (added.version() == 0) { // the outcomes come with the last part of a split flush
+      boolean endsAny =
+          flush.ackFloor() > ackFloor || !finished.isEmpty() || !flush.parked().covered().isEmpty();
+      return endsAny ? outcomes.unsureOf(ackFloor, end) : outcomes;
+    } else if (flush.outcomes().follows() > outcomes.version()
+        || flush.readFrom() > readTo
+        || followsLoss(flush)) {
+      return outcomes.raisedTo(added.version(), Math.max(end, added.unknownTo()));
+    }
+    return outcomes.with(added).sureBelow(flush.ackFloor());
   }
 
   private Seeks seeksAfter(CursorEvent event) {

@@ -1,0 +1,146 @@
+package io.herald.broker.channel;
+
+import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.history.HistoryReader;
+import io.herald.broker.history.ReadReply;
+import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.protocol.message.MessageBatch;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+
+/**
+ * Finds the unread deferred messages that were published before the partition started, so that a
+ * channel can count and list them without a consumer. It reads only segments with a due time in the
+ * future. Delivery does not depend on it, so it leaves out what it cannot read. Runs in its {@link
+ * Channel}.
+ */
+final class DeferredScan {
+  private static final int AHEAD_BYTES = 256 * 1024;
+
+  /** The longest time that statistics and queries wait for a scan. */
+  private static final Duration WAIT_MAX = Duration.ofSeconds(1);
+
+  private final ChannelContext context;
+  private final ChannelLedger ledger;
+  private final DeferredAhead deferred;
+  private final List<Runnable> waiting = new ArrayList<>(0);
+  private DeferredAhead found; // null unless a scan is running
+  private OffsetRanges left = OffsetRanges.EMPTY;
+  private long includedTo;
+  private boolean isAwaited;
+  private HistoryReader.Reading reading; // the latest stream, or null
+
+  DeferredScan(ChannelContext context, ChannelLedger ledger, DeferredAhead deferred) {
+    this.context = context;
+    this.ledger = ledger;
+    this.deferred = deferred;
+  }
+
+  /** Scans those of these offsets that have become readable. */
+  void include(OffsetRanges uncounted, long readableTo) {
+    if (uncounted.isEmpty()) {
+      return;
+    }
+    left = left.union(uncounted.within(Math.max(includedTo, ledger.readOffset()), readableTo));
+    includedTo = Math.max(includedTo, readableTo);
+    if (found == null && !left.isEmpty()) {
+      found =
+          new DeferredAhead(
+              DeferredAhead.EXACT_MAX, HeapBudget.CHANNELS.of(context.spec().partition().topic()));
+      isAwaited = true;
+      context.after(WAIT_MAX, this::endWait);
+      proceed();
+    }
+  }
+
+  /** Runs {@code then} once no scan is running, or the scan has taken too long. */
+  void whenCounted(Runnable then) {
+    if (isAwaited) {
+      waiting.add(then);
+    } else {
+      then.run();
+    }
+  }
+
+  /** Frees the memory and the stream of a running scan, because the channel has stopped. */
+  void release() {
+    if (found != null) {
+      found.release();
+    }
+    if (reading != null) {
+      reading.cancel();
+    }
+  }
+
+  private void proceed() {
+    skipTo(ledger.readOffset());
+    if (!left.isEmpty()) {
+      long from = left.start(0);
+      context.read(from, AHEAD_BYTES, reply -> onAnswer(from, reply));
+      return;
+    }
+    deferred.takeFrom(found, NodeClock.millis());
+    deferred.excludeCancelled(ledger.cancelledUnread());
+    deferred.exclude(ledger.lost());
+    found = null;
+    endWait();
+  }
+
+  private void onAnswer(long from, ReadReply reply) {
+    if (reply instanceof ReadReply.Stored stored) {
+      reading = context.history().read(stored, from);
+      pull(reading, Math.max(from + 1, stored.endOffset()));
+      return;
+    } else if (reply instanceof ReadReply.Found cached) {
+      cached.batches().forEach(this::add);
+    } else if (reply instanceof ReadReply.Missing missing) {
+      skipTo(missing.nextOffset());
+    }
+    skipTo(from + 1);
+    proceed();
+  }
+
+  /** Reads on to {@code end}, which is the end of the stream's segment. */
+  private void pull(HistoryReader.Reading stream, long end) {
+    context.when(
+        stream.pull(),
+        (batches, failure) -> {
+          boolean isOver = failure != null || batches.isEmpty();
+          if (!isOver) {
+            batches.get().forEach(this::add);
+          }
+          skipTo(isOver ? end : ledger.readOffset());
+          if (!left.isEmpty() && left.start(0) < end) {
+            pull(stream, end);
+          } else {
+            stream.cancel();
+            proceed();
+          }
+        });
+  }
+
+  private void add(MessageBatch batch) {
+    long now = NodeClock.millis();
+    OffsetRanges wanted = left.within(batch.baseOffset(), batch.endOffset());
+    if (!wanted.isEmpty()
+        && batch.metadata().isFor(context.spec().name())
+        && !NodeClock.isFuture(batch.publishedMillis(), now)) { // or its due times are wrong too
+      found.add(batch.deferrals().within(wanted.start(0), wanted.end(0)), now);
+    }
+    skipTo(wanted.isEmpty() ? 0 : wanted.end(0));
+  }
+
+  private void skipTo(long offset) {
+    left = left.within(offset, Long.MAX_VALUE);
+  }
+
+  private void endWait() {
+    isAwaited = false;
+    List<Runnable> all = List.copyOf(waiting);
+    waiting.clear();
+    all.forEach(Runnable::run);
+  }
+}

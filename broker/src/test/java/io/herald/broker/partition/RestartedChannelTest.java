@@ -1,0 +1,85 @@
+package io.herald.broker.partition;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.herald.broker.inspect.PeekChannel;
+import io.herald.broker.inspect.PeekChannel.ChannelPeek;
+import io.herald.broker.inspect.PeekState;
+import io.herald.broker.inspect.TraceMessage;
+import io.herald.broker.inspect.TraceMessage.MessageTrace;
+import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.Change.EmptyChannel;
+import io.herald.broker.request.PartitionReply;
+import io.herald.broker.request.TopicRequest;
+import io.herald.cluster.node.FormatInUse;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.format.DataFormat;
+import io.herald.protocol.name.ChannelName;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What a channel without consumers reports after its partition has crashed. */
+class RestartedChannelTest {
+  private static final ChannelName MAIL = new ChannelName("mail");
+
+  private PartitionWorld world;
+
+  @BeforeEach
+  void start(@TempDir Path directory) {
+    world = PartitionWorld.embedded(directory, "t", new Limits(200, 1, Duration.ofDays(1), 0));
+    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V8);
+    world.start(false, "mail");
+  }
+
+  @AfterEach
+  void stop() {
+    world.close();
+  }
+
+  private void crash() {
+    world.stop();
+    world.start(false, "mail");
+  }
+
+  private <T> T ask(TopicRequest request, Class<T> result) {
+    return result.cast(((PartitionReply.Answered) world.ask(request)).answer());
+  }
+
+  private ChannelPeek peek(PeekState state) {
+    return ask(PeekChannel.all(MAIL, state, 100, 100, Map.of()), ChannelPeek.class);
+  }
+
+  private void defer(String... bodies) {
+    world.expectAppended(world.append(NodeClock.millis() + 3_600_000, List.of(bodies)));
+  }
+
+  @Test
+  void deferredMessagesAreCountedAndListed() {
+    for (int n = 0; n < 10; n++) { // several segments
+      world.publish("now");
+      defer("later", "later");
+    }
+    crash();
+    defer("after the crash");
+
+    ChannelPeek deferred = peek(PeekState.DEFERRED);
+    assertThat(deferred.total()).isEqualTo(21);
+    assertThat(deferred.entries()).hasSize(21);
+    assertThat(peek(PeekState.READY).total()).isEqualTo(10);
+  }
+
+  @Test
+  void anOutcomeIsStoredBeforeEmptyingIsConfirmed() {
+    long id = world.expectAppended(world.append(0, List.of("emptied"))).firstId();
+    world.apply(new EmptyChannel(MAIL));
+    crash();
+    MessageTrace trace = ask(new TraceMessage(id, 0), MessageTrace.class);
+    assertThat(trace.channels().get(0).word()).isEqualTo("emptied");
+  }
+}
