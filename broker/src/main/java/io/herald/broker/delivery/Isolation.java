@@ -133,10 +133,17 @@ public final class Isolation {
   }
 
   private boolean mustYield(long now, boolean isNewWaiting) {
-    boolean isFirstWaiting = redeliveries.isFirstDeliveryWaiting(isNewWaiting);
+    boolean isFirstWaiting = redeliveries.isFirstDeliveryWaiting(isNewWaiting) || isFirstAside();
     return (isFirstWaiting && redeliveries.firstDeliveries() < othersFirstUntilCount)
         || (now < othersFirstUntilMillis
             && (isFirstWaiting || redeliveries.isOrdinaryRetryWaiting()));
+  }
+
+  /** Whether a consumer that could be reserved has healthy messages set aside for its filter. */
+  private boolean isFirstAside() {
+    return dispatcher.isFiltering()
+        && dispatcher.consumers().stream()
+            .anyMatch(each -> redeliveries.isFirstDeliveryAside(each.filter) && isEligible(each));
   }
 
   /**

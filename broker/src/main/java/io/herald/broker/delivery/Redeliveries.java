@@ -481,6 +481,11 @@ final class Redeliveries {
     return (newWaiting && !newStuck) || hasUntried();
   }
 
+  /** Whether a message that has not failed was set aside for this filter. */
+  boolean isFirstDeliveryAside(int filter) {
+    return untried.aside.isAny(filter);
+  }
+
   /** Whether queued redeliveries could use consumer capacity that new messages left unused. */
   boolean hasUnusedCapacity(int capacity) {
     return newStuck && capacity > 0 && (hasFailed() || hasUntried());
@@ -505,8 +510,9 @@ final class Redeliveries {
     long[] wanted = othersFirst > 0 ? NOTHING : failed.aside.take(max, dispatcher::spare);
     if (wanted.length == 0) {
       wanted = untried.aside.take(max, dispatcher::spare);
-      if (othersFirst > 0 && wanted.length > 0) {
-        othersDelivered(wanted.length);
+      boolean areFirst = othersFirst > 0 && wanted.length > 0;
+      othersDelivered(wanted.length);
+      if (areFirst) {
         return fetching(wanted);
       }
     }

@@ -92,6 +92,12 @@ class FailingMessagesTest {
     }
   }
 
+  /** One of two consumers with filters backs off, and has healthy messages set aside. */
+  @Test
+  void suspectsYieldToHealthyMessagesThatWereSetAside() {
+    run(10652743354101L);
+  }
+
   private void run(long seed) {
     random = new Random(seed * 0x9E3779B97F4A7C15L);
     ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), random);
