@@ -3,6 +3,7 @@ package io.herald.apps.backup;
 import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
 
 import io.herald.apps.api.NodeException;
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.imports.ImportBatch.Message;
 import io.herald.config.OrderBy;
 import io.herald.persistence.RecordSerializer;
@@ -14,9 +15,12 @@ import io.herald.persistence.cursor.PendingMessages;
 import io.herald.persistence.fencing.FencedEvents.NoOpEvent;
 import io.herald.persistence.journal.OfflineLog;
 import io.herald.persistence.journal.RecordFollower.Stored;
+import io.herald.persistence.partition.KeyBlocks;
+import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
+import io.herald.persistence.partition.SealedMarks;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.PartitionOffset;
@@ -38,7 +42,7 @@ import java.util.function.BiFunction;
 
 /**
  * A topic in a directory that was restored from a backup. Reading its unfinished messages takes
- * memory for one manifest, two cursors and one batch.
+ * memory for one manifest, two cursors, one batch and the markers of one partition.
  */
 record ExtractedTopic(Path directory, TopicName name, TopicState state) {
   private static final RecordSerializer RECORDS = new RecordSerializer();
@@ -142,6 +146,41 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
         (before, event) -> before.apply((CursorEvent) event));
   }
 
+  /** The markers of a partition. A restore omits what they cancel, so it need not store them. */
+  private CanceledKeys markers(PartitionId id, ManifestState manifest) throws IOException {
+    var all = new CanceledKeys();
+    manifest.marks().markers().values().forEach(all::addAll);
+    for (KeyBlocks.Block block : manifest.marks().blocks().all()) {
+      if (!SealedMarks.isRetired(block)) {
+        String log = id.markersPersistenceId(block.number());
+        KeyLog markers =
+            replay(
+                directory,
+                log,
+                KeyLog.class,
+                KeyLog.EMPTY,
+                (before, event) -> ((ManifestEvent.PublishKeysKept) event).keys());
+        if (markers.size() == 0) {
+          throw new IOException("the backup lacks the log " + log + "; choose another one");
+        }
+        all.addAll(markers);
+      }
+    }
+    Segment open = manifest.openSegment();
+    if (open != null) {
+      try (var log = new OfflineLog(directory, id.segmentPersistenceId(open.number()))) {
+        for (Stored event = log.next(); event != null; event = log.next()) {
+          batch(event).metadata().marks().markers().forEach(it -> all.add(it.key(), it.before()));
+        }
+      }
+    }
+    return all;
+  }
+
+  private static MessageBatch batch(Stored event) throws IOException {
+    return ((MessagesAppended) BATCHES.fromBinary(event.payload().array(), event.manifest())).batch();
+  }
+
   /** The cursor of a new channel, which starts with the messages that wait for one. */
   private static CursorState firstChannel(ManifestState manifest) {
     if (manifest.waiting().isActive()) {
@@ -167,6 +206,7 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
     private final Optional<ChannelName> channel;
     private final Receiver receiver;
     private final CursorState cursor;
+    private final CanceledKeys canceled;
     private final Optional<CursorState> redrive; // if that is another channel of the topic
     private final boolean isOrdered;
     private final boolean isByPublisher;
@@ -184,6 +224,7 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
       this.channel = channel;
       this.receiver = receiver;
       cursor = channel.isPresent() ? cursor(id, manifest, channel.get()) : firstChannel(manifest);
+      canceled = markers(id, manifest);
       boolean isOther = state.channels().contains(REDRIVE) && !channel.get().equals(REDRIVE);
       redrive = isOther ? Optional.of(cursor(id, manifest, REDRIVE)) : Optional.empty();
       isOrdered = channel.filter(it -> state.orderBy(it).isSet()).isPresent();
@@ -205,8 +246,7 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
       long skipped = 0;
       try (var log = new OfflineLog(directory, id.segmentPersistenceId(segment.number()))) {
         for (Stored event = log.next(); event != null; event = log.next()) {
-          byte[] payload = event.payload().array();
-          var batch = ((MessagesAppended) BATCHES.fromBinary(payload, event.manifest())).batch();
+          MessageBatch batch = batch(event);
           if (batch.baseOffset() >= next && batch.endOffset() <= segment.endOffset()) {
             skipped += wanted.within(next, batch.baseOffset()).offsetCount();
             next = batch.endOffset();
@@ -236,11 +276,21 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
       int at = batch.from();
       for (long offset = batch.baseOffset(); offset < batch.endOffset(); offset++) {
         if (wanted.contains(offset)
-            && isUnfinished(cursor, offset, batch.deferrals().dueMillisOf(offset))) {
+            && isUnfinished(cursor, offset, batch.deferrals().dueMillisOf(offset))
+            && !isCanceled(batch, offset)) {
           offer(batch, offset, at);
         }
         at = MessageFrame.next(batch.bytes(), at);
       }
+    }
+
+    private boolean isCanceled(MessageBatch batch, long offset) {
+      if (batch.deferrals().dueMillisOf(offset) == 0
+          || !canceled.cancels(batch.metadata().headers().keyOf(offset), offset)) {
+        return false;
+      }
+      int index = cursor.pending().indexOf(offset);
+      return index < 0 || cursor.pending().failures(index) == 0;
     }
 
     private void offer(MessageBatch batch, long offset, int at) throws NodeException {

@@ -22,6 +22,7 @@ import io.herald.http.response.ResponseBodies.ConfigValue;
 import io.herald.http.response.ResponseBodies.Found;
 import io.herald.http.response.ResponseBodies.Trace;
 import io.herald.node.nsqd.NsqdImport;
+import io.herald.persistence.topic.Schedule;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
@@ -294,7 +295,32 @@ final class RestoreTarget {
 
   void apply(TopicName topic, Map<String, ?> declaration) throws NodeException {
     byte[] body = HeraldJson.MAPPER.valueToTree(declaration).toString().getBytes(UTF_8);
-    retries.run(() -> client.change(at("/topic/apply", topic), body));
+    retries.run(() -> client.change(restored(at("/topic/apply", topic)), body));
+  }
+
+  /** Lets the node accept values that an earlier release stored, and that are now rejected. */
+  private static RequestTarget restored(RequestTarget request) {
+    return request.withHeader("Herald-Restored", "true");
+  }
+
+  /** Sets the schedules of a backup, except those whose names the topic has; returns how many. */
+  int addSchedules(TopicName topic, TopicState backup) throws NodeException {
+    Map<String, Schedule> missing = new TreeMap<>(backup.schedules());
+    if (!missing.isEmpty()) {
+      JsonNode listed = retries.run(() -> client.search(at("/topic/schedule", topic)));
+      listed.path("schedules").forEach(each -> missing.remove(each.required("name").asText()));
+    }
+    for (Map.Entry<String, Schedule> each : missing.entrySet()) {
+      Schedule schedule = each.getValue();
+      RequestTarget request =
+          at("/topic/schedule", topic)
+              .with("name", each.getKey())
+              .with("cron", schedule.cron())
+              .with("zone", schedule.zone())
+              .with("this_node", true);
+      retries.run(() -> client.change(request, schedule.body().getBytes(UTF_8)));
+    }
+    return missing.size();
   }
 
   void pause(TopicName topic, Optional<ChannelName> channel) throws NodeException {
@@ -328,7 +354,7 @@ final class RestoreTarget {
 
   void set(TopicName topic, Optional<ChannelName> channel, Map.Entry<String, String> setting)
       throws NodeException {
-    change(config(topic, channel).with(setting.getKey(), setting.getValue()));
+    change(restored(config(topic, channel).with(setting.getKey(), setting.getValue())));
   }
 
   private static RequestTarget config(TopicName topic, Optional<ChannelName> channel) {

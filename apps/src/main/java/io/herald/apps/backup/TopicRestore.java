@@ -45,7 +45,7 @@ import java.util.function.Predicate;
  *
  * <pre>
  *   extract ─► count and check ─► create the topic ─► dead letters ─► each channel's messages
- *           ─► pause ─► held messages ─► limits
+ *           ─► pause ─► held messages ─► schedules ─► limits
  * </pre>
  *
  * <p>With {@code --merge}, the topic may exist, and {@link TopicMerge} replaces its creation. The
@@ -319,6 +319,10 @@ final class TopicRestore {
       err.printf("paused topic %s, as in the backup%n", name);
     }
     restore(Part.HELD);
+    int schedules = target.addSchedules(name, topic.state());
+    if (schedules > 0) {
+      err.printf("restored %s%n", TextTable.count(schedules, "schedule"));
+    }
     target.applyLimits(name, topic.state(), limits);
   }
 

@@ -1,5 +1,6 @@
 package io.herald.broker.delivery;
 
+import io.herald.persistence.partition.KeyLog;
 import io.herald.protocol.message.DedupKey;
 
 /**
@@ -46,8 +47,14 @@ public final class CanceledKeys {
     add(DedupKey.of(partitionKey), before);
   }
 
+  public void addAll(KeyLog markers) {
+    for (int n = 0; n < markers.size(); n++) {
+      add(markers.key(n), markers.offset(n));
+    }
+  }
+
   /** Adds a marker, unless the key has a later one. */
-  public synchronized void add(DedupKey key, long before) {
+  private synchronized void add(DedupKey key, long before) {
     if (4L * (size + 1) > 3L * offsets.length) {
       rebuild(0, size + 1);
     }

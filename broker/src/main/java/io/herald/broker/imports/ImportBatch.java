@@ -100,6 +100,12 @@ public record ImportBatch(List<Message> messages, Layout layout, boolean hasOrig
       this(timestampNanos, body, 0, "", "", Optional.empty());
     }
 
+    /** An overdue message that was never delivered stays deferred, so that its key can cancel it. */
+    boolean isDeferred(long nowMillis) {
+      boolean isReminder = !key.isEmpty() && origin.filter(it -> it.attempts() == 0).isPresent();
+      return dueMillis > (isReminder ? 0 : nowMillis);
+    }
+
     /** An upper bound for its size on disk, before compression. */
     public int storedBytes() {
       int due = dueMillis == 0 ? 0 : 2 * Long.BYTES;

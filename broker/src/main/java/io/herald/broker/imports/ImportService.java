@@ -286,8 +286,9 @@ public final class ImportService {
     }
     long now = NodeClock.millis();
     long[] deferred =
-        LongStream.range(0, all.size()).filter(n -> all.get((int) n).dueMillis() > now).toArray();
-    long[] delays = LongStream.of(deferred).map(n -> all.get((int) n).dueMillis() - now).toArray();
+        LongStream.range(0, all.size()).filter(n -> all.get((int) n).isDeferred(now)).toArray();
+    long[] delays =
+        LongStream.of(deferred).map(n -> Math.max(0, all.get((int) n).dueMillis() - now)).toArray();
     return FramedMessages.of(
             all.stream().map(ImportBatch.Message::body).toList(),
             0,

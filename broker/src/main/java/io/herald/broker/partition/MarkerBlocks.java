@@ -1,5 +1,7 @@
 package io.herald.broker.partition;
 
+import static io.herald.persistence.partition.SealedMarks.isRetired;
+
 import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.runtime.NodeClock;
@@ -58,10 +60,6 @@ final class MarkerBlocks {
     return sealed().blocks().all().stream().filter(each -> !isRetired(each));
   }
 
-  private static boolean isRetired(Block block) {
-    return block.endOffset() == 0;
-  }
-
   /**
    * Adds the blocks to the table that are not in it yet.
    *
@@ -85,17 +83,11 @@ final class MarkerBlocks {
                     log.id,
                     log.id.markersPersistenceId(number));
           }
-          add(markers);
+          table.addAll(markers);
           sizes.put(number, markers.size());
           load(loaded, unreadable);
         };
     read(number, add, unreadable);
-  }
-
-  void add(KeyLog markers) {
-    for (int n = 0; n < markers.size(); n++) {
-      table.add(markers.key(n), markers.offset(n));
-    }
   }
 
   /** Whether a marker has neither expired nor been superseded. */

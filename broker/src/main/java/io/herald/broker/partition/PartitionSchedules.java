@@ -95,6 +95,13 @@ final class PartitionSchedules {
     }
   }
 
+  /** Catches up with a wall clock that has advanced faster than the timer. */
+  void housekeep(long nowMillis) {
+    if (timetable != null && timetable.nextWorkMillis() <= nowMillis) {
+      proceedSoon();
+    }
+  }
+
   /** Looks for work after the commands in the mailbox. */
   void proceedSoon() {
     if (timetable != null) {

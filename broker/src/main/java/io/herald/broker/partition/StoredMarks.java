@@ -72,8 +72,8 @@ final class StoredMarks {
 
   /** Adds the markers of the manifest and of the open segment, which has just been recovered. */
   void recovered() {
-    sealed().markers().values().forEach(blocks::add);
-    blocks.add(log.openMarks().markers());
+    sealed().markers().values().forEach(canceled::addAll);
+    canceled.addAll(log.openMarks().markers());
     count();
   }
 
@@ -82,7 +82,7 @@ final class StoredMarks {
     if (log.id.topic().isEphemeral()) {
       marks.markers().forEach(each -> canceled.add(each.key(), each.before()));
     } else {
-      blocks.add(log.openMarks().markers().newest(marks.markers().size())); // already hashed
+      canceled.addAll(log.openMarks().markers().newest(marks.markers().size())); // already hashed
     }
     count();
   }

@@ -85,7 +85,11 @@ public final class Cron {
 
   private static ZoneId zone(String id) {
     try {
-      return ZoneId.of(id);
+      ZoneId zone = ZoneId.of(id);
+      if (zone.normalized() instanceof ZoneOffset fixed && fixed.getTotalSeconds() % 60 != 0) {
+        throw new IllegalArgumentException("zone: an offset must be whole minutes");
+      }
+      return zone;
     } catch (DateTimeException unknown) {
       throw new IllegalArgumentException(
           "zone: \"%s\" is unknown; use a name such as Europe/Berlin or UTC"

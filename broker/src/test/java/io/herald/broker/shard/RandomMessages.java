@@ -212,6 +212,9 @@ final class RandomMessages {
   }
 
   private PartitionProtocol.Append append(ActorRef<AppendReply> replyTo) {
+    if (random.nextInt(5) == 0) {
+      return cancellation(replyTo);
+    }
     int count = 1 + random.nextInt(5);
     byte[][] bodies = array(count, byte[][]::new);
     int bodyBytes = 0;
@@ -226,7 +229,7 @@ final class RandomMessages {
     }
     long[] deferred =
         IntStream.range(0, count).filter(n -> random.nextInt(3) == 0).asLongStream().toArray();
-    long[] dues = random.longs(deferred.length, 0, 1L << 41).toArray();
+    long[] dues = random.longs(deferred.length, -(1L << 41), 1L << 41).toArray();
     PublishMetadata metadata = metadata();
     if (random.nextInt(5) == 0) {
       metadata = metadata.eachOnce(random.longs(count).mapToObj(n -> new DedupKey(n, ~n)).toList());
@@ -245,11 +248,27 @@ final class RandomMessages {
         replyTo);
   }
 
+  private PartitionProtocol.Append cancellation(ActorRef<AppendReply> replyTo) {
+    return new PartitionProtocol.Append(
+        random.nextLong() >>> 1,
+        new byte[0],
+        0,
+        0,
+        Deferrals.NONE,
+        PublishMetadata.of("10.0.0.7:1").replacing("k" + text()),
+        AppendTarget.DIRECT,
+        PartitionProtocol.Forwarder.NONE,
+        replyTo);
+  }
+
   private PublishMetadata metadata() {
     PublishMetadata metadata =
         PublishMetadata.of(random.nextBoolean() ? "" : "10.0.0.7:" + random.nextInt(65_536));
     if (random.nextInt(3) == 0) {
       metadata = metadata.once(new DedupKey(random.nextLong(), random.nextLong()));
+    }
+    if (random.nextInt(3) == 0) {
+      metadata = metadata.replacing("José");
     }
     Headers headers = Headers.ofFirst(random.nextBoolean() ? "" : "{}");
     Origins.Builder origins = new Origins.Builder();

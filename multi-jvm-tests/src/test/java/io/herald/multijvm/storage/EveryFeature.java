@@ -56,7 +56,7 @@ final class EveryFeature {
       Pattern.compile(
           ".*/(id|timestamp|key|headers/.*|body|size|published_by|only_for|scheduled_for|state|attempts"
               + "|deferred_until|timeline/.*|messages/\\d+/reason|value|paused|ordered|order_by"
-              + "|key_partitions|held|dropped|expired|dead_lettered|consistent|code)");
+              + "|key_partitions|held|dropped|expired|dead_lettered|consistent|code|cron|zone)");
 
   /** Which of these states a message has depends on how far the channel has read ahead. */
   private static final Set<String> QUEUED =
@@ -120,6 +120,8 @@ final class EveryFeature {
     writeDelays(4);
     writeSnapshots();
     writeKeysForFirstChannel();
+    writeReminders();
+    writeSchedules();
     if (hasFiles) {
       await("/topic/describe?topic=compressed", json -> json.get("disk_bytes").asInt() < 1 << 20);
       await("/topic/describe?topic=archived", json -> json.get("archived_bytes").asInt() > 0);
@@ -135,6 +137,32 @@ final class EveryFeature {
     http.change("/channel/create?topic=tailed&channel=tail%23ephemeral");
     http.change("/channel/delete?topic=tailed&channel=tail%23ephemeral");
     queries.add("/topic/describe?topic=tailed");
+  }
+
+  /** Markers in a block, in the manifest and in the open segment. */
+  private void writeReminders() throws Exception {
+    create("reminders", "archive=false");
+    queries.remove("/verify?topic=reminders"); // the reminders become due during the downtime
+    String remind = "/pub?topic=reminders&defer=" + StoredData.DOWNTIME.dividedBy(2).toMillis();
+    for (String key : List.of("0", "1100", "replaced", "kept")) {
+      post(remind + "&key=" + key, key);
+    }
+    for (int n = 0; n <= 1100; n++) {
+      http.change("/message/cancel?topic=reminders&key=" + n);
+      for (int padding = 0; n >= 1099 && padding < 3; padding++) {
+        post("/pub?topic=reminders", n + "-" + padding + PADDING);
+      }
+    }
+    post(remind + "&key=replaced&replace=true", "replacement");
+  }
+
+  private void writeSchedules() throws Exception {
+    create("scheduled", "");
+    for (String name : List.of("deleted", "leap")) {
+      send("/topic/schedule?topic=scheduled&cron=0+0+29+2+*&zone=Asia/Tokyo&name=" + name, name);
+    }
+    http.change("/topic/schedule/delete?topic=scheduled&name=deleted");
+    queries.add("/topic/schedule?topic=scheduled");
   }
 
   private void writeSettings() throws Exception {
@@ -345,6 +373,10 @@ final class EveryFeature {
     }
     if (recorded.containsKey("/topic/describe?topic=tailed")) {
       assertThat(send("/pub?topic=tailed&once=0", "x").header("Herald-Duplicate")).contains("true");
+    }
+    if (recorded.containsKey("/topic/describe?topic=reminders")) {
+      consume(
+          "reminders", "kept", "replacement", "1099-0", "1099-1", "1099-2", "1100-0", "1100-1", "1100-2");
     }
     useData();
   }

@@ -75,6 +75,13 @@ class OldDataTest {
       Set.of(
           "BacklogChanged",
           "KeyBlocksChanged",
+          "ManifestWithMarks",
+          "MarkersMoved",
+          "MarksKept",
+          "MessagesWithMarks",
+          "ScheduleDeleted",
+          "SchedulesSet",
+          "TopicWithSchedules",
           "CursorRewound",
           "MessagesLost",
           "MessagesWithOrigins",

@@ -25,6 +25,11 @@ public record SealedMarks(
   /** Stands for a segment number, for markers from several segments. */
   public static final long MERGED = 0;
 
+  /** Whether a block is no longer needed, and may have been deleted. */
+  public static boolean isRetired(KeyBlocks.Block block) {
+    return block.endOffset() == 0;
+  }
+
   /** The number of markers that are in no block. */
   public int markerCount() {
     return markers.values().stream().mapToInt(KeyLog::size).sum();

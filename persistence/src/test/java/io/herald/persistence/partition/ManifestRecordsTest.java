@@ -14,9 +14,12 @@ import io.herald.persistence.partition.ManifestEvent.SegmentDeleted;
 import io.herald.persistence.partition.ManifestEvent.SegmentOpened;
 import io.herald.persistence.partition.ManifestEvent.SegmentSealed;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
+import io.herald.persistence.serialization.GoldenFile;
 import io.herald.persistence.serialization.GoldenFilesTest;
 import io.herald.protocol.message.DedupKey;
+import io.herald.protocol.message.Marks.Occurrence;
 import io.herald.protocol.name.ChannelName;
+import java.io.IOException;
 import java.io.NotSerializableException;
 import java.util.List;
 import java.util.Map;
@@ -32,6 +35,18 @@ class ManifestRecordsTest extends GoldenFilesTest {
       KeyLog.EMPTY
           .with(BASE + 40, 1_800_000_000_000L, DedupKey.of("order"))
           .with(BASE + 90, 1_799_999_999_990L, DedupKey.of("order-2"));
+
+  private static final KeyLog MARKERS =
+      KeyLog.EMPTY.with(BASE + 40, 0, DedupKey.of("a")).with(BASE + 40, 0, DedupKey.of("b"));
+
+  private static final ManifestEvent MARKS_KEPT =
+      new ManifestEvent.MarksKept(
+          3,
+          new SegmentMarks(
+              MARKERS, Map.of("nightly", new Occurrence("nightly", 7, 1_800_000_000_000L))));
+
+  private static final ManifestEvent MARKERS_MOVED =
+      new ManifestEvent.MarkersMoved(KeyBlocks.NONE.with(MARKERS), 2, MARKERS.newest(1));
 
   /** Manifest → the object that its golden file holds. */
   static Map<String, Object> samples() {
@@ -80,6 +95,8 @@ class ManifestRecordsTest extends GoldenFilesTest {
         Map.entry(
             "BacklogChanged",
             new ManifestEvent.BacklogChanged(WaitingBacklog.NONE.keeping(BASE, BASE + 9))),
+        Map.entry("MarksKept", MARKS_KEPT),
+        Map.entry("MarkersMoved", MARKERS_MOVED),
         Map.entry("PublishKeysKept", new PublishKeysKept(KEYS)),
         Map.entry(
             "MessagesDiscarded", new ManifestEvent.MessagesDiscarded(BASE + 9, 1_800_000_000_000L)),
@@ -136,6 +153,16 @@ class ManifestRecordsTest extends GoldenFilesTest {
   void everyEventHasASample() {
     assertThat(samples().values().stream().map(Object::getClass))
         .contains(ManifestEvent.class.getPermittedSubclasses());
+  }
+
+  @Test
+  void theMarksOfAManifestMatchTheirGoldenFile() throws IOException {
+    ManifestState state =
+        ManifestState.EMPTY.apply(MARKS_KEPT).apply(MARKERS_MOVED).apply(MARKERS_MOVED);
+    assertThat(state.marks().markers()).containsOnlyKeys(SealedMarks.MERGED, 3L);
+    byte[] golden = GoldenFile.bytes("partition", "ManifestWithMarks");
+    assertThat(serializer.toBinary(state)).isEqualTo(golden);
+    assertThat(serializer.fromBinary(golden, "ManifestState@8")).isEqualTo(state);
   }
 
   @Test

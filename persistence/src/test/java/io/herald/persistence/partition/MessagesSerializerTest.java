@@ -9,6 +9,9 @@ import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.serialization.GoldenFile;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.Marks;
+import io.herald.protocol.message.Marks.Marker;
+import io.herald.protocol.message.Marks.Occurrence;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageBatch.BatchMetadata;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -107,6 +110,36 @@ class MessagesSerializerTest {
     assertThat(HexFormat.of().formatHex(serializer.toBinary(new MessagesAppended(batch))))
         .isEqualTo(HexFormat.of().formatHex(golden));
     assertSame(((MessagesAppended) serializer.fromBinary(golden, MANIFEST)).batch(), batch);
+  }
+
+  @Test
+  void theEncodingOfMarksMatchesItsGoldenFile() throws IOException {
+    List<Marker> markers = List.of(new Marker(7000, "José"), new Marker(7002, "b"));
+    var marks = new Marks(markers, List.of(new Occurrence("nightly", 6, 1_800_000_000_000L)));
+    MessageBatch batch = batch().with(withMarks(marks));
+    byte[] golden = GoldenFile.bytes("partition", "MessagesWithMarks");
+    assertThat(serializer.toBinary(new MessagesAppended(batch))).isEqualTo(golden);
+    assertSame(((MessagesAppended) serializer.fromBinary(golden, MANIFEST)).batch(), batch);
+  }
+
+  @Test
+  void aBatchOfOnlyMarkersGivesItsSegmentNeitherATimeNorAnIndexEntry() throws IOException {
+    BatchMetadata metadata = withMarks(Marks.of(List.of(new Marker(7000, "a"))));
+    var batch = new MessageBatch(7000, 0, new byte[0], 0, 0, Deferrals.NONE, metadata);
+    byte[] bytes = serializer.toBinary(new MessagesAppended(batch));
+    var read = (MessagesAppended) serializer.fromBinary(bytes, MANIFEST);
+    assertSame(read.batch(), batch);
+
+    SegmentState state = SegmentState.EMPTY.apply(read, 1).apply(new MessagesAppended(batch()), 2);
+
+    assertThat(state.firstMillis()).isEqualTo(batch().publishedMillis());
+    assertThat(state.index()).isEqualTo(OffsetIndex.EMPTY.with(7000, 2));
+    assertThat(state.marks().markers()).isEqualTo(KeyLog.EMPTY.with(7000, 0, DedupKey.of("a")));
+  }
+
+  private static BatchMetadata withMarks(Marks marks) {
+    BatchMetadata none = BatchMetadata.UNKNOWN;
+    return new BatchMetadata(none.publishers(), none.keys(), none.audience(), Headers.NONE, marks);
   }
 
   /** Compaction stores parts of batches. */

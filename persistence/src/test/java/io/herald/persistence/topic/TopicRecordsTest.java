@@ -4,6 +4,7 @@ import static java.util.Map.entry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.herald.persistence.serialization.GoldenFile;
 import io.herald.persistence.serialization.GoldenFilesTest;
 import io.herald.persistence.topic.TopicEvent.ChannelConfigured;
 import io.herald.persistence.topic.TopicEvent.ChannelCreated;
@@ -15,6 +16,7 @@ import io.herald.persistence.topic.TopicEvent.TopicDeleted;
 import io.herald.persistence.topic.TopicEvent.TopicPaused;
 import io.herald.persistence.topic.TopicState.Phase;
 import io.herald.protocol.name.ChannelName;
+import java.io.IOException;
 import java.io.NotSerializableException;
 import java.util.Map;
 import java.util.Set;
@@ -26,6 +28,10 @@ class TopicRecordsTest extends GoldenFilesTest {
   private static final ChannelName B = new ChannelName("b");
   private static final SettingValues VALUES =
       SettingValues.of(Map.of("retention-age", "1h", "when-full", "reject"));
+
+  private static final TopicEvent SCHEDULES_SET =
+      new TopicEvent.SchedulesSet(
+          Map.of("nightly", new Schedule("30 2 * * *", "Europe/Berlin", "é", 1, 6, 1_800_000_000_000L)));
 
   /** Manifest → the object that its golden file contains. */
   static Map<String, Object> samples() {
@@ -42,6 +48,8 @@ class TopicRecordsTest extends GoldenFilesTest {
             "TopicRecovered",
             new TopicEvent.TopicRecovered(
                 live(Set.of(A), false, TopicSpec.of(2)).recoveredAt(9, TopicSpec.of(2)))),
+        entry("SchedulesSet", SCHEDULES_SET),
+        entry("ScheduleDeleted", new TopicEvent.ScheduleDeleted("nightly")),
         entry("TopicConfigured", new TopicConfigured(VALUES)),
         entry("ChannelConfigured", new ChannelConfigured(A, SettingValues.NONE)),
         entry(
@@ -63,6 +71,23 @@ class TopicRecordsTest extends GoldenFilesTest {
   void everyEventHasASample() {
     assertThat(samples().values().stream().map(Object::getClass))
         .contains(TopicEvent.class.getPermittedSubclasses());
+  }
+
+  @Test
+  void schedulesStayUntilTheyOrTheirTopicAreDeleted() throws IOException {
+    TopicState state =
+        live(Set.of(), false, TopicSpec.of(2))
+            .apply(SCHEDULES_SET)
+            .apply(new ChannelCreated(A))
+            .apply(new TopicPaused(true))
+            .recoveredAt(9, TopicSpec.of(2));
+    byte[] golden = GoldenFile.bytes("topic", "TopicWithSchedules");
+
+    assertThat(state.schedules()).containsOnlyKeys("nightly");
+    assertThat(serializer.toBinary(state)).isEqualTo(golden);
+    assertThat(serializer.fromBinary(golden, "TopicState@8")).isEqualTo(state);
+    assertThat(state.apply(new TopicEvent.ScheduleDeleted("nightly")).schedulesIfAny()).isEmpty();
+    assertThat(state.apply(TopicDeleted.INSTANCE).schedules()).isEmpty();
   }
 
   @Test

@@ -268,6 +268,49 @@ class CommandDecoderTest {
         .containsExactly("E_INVALID invalid command NOP ");
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      value = {
+        "PUB t at=1800000000000 | PUB t at=1800000000000 x",
+        "PUB t at=2027-01-15T08:00:00Z | PUB t at=1800000000000 x",
+        "PUB t at=2027-01-15T09:00:00+01:00 | PUB t at=1800000000000 x",
+        "PUB t at=2027-01-15t08:00:00.0001z | PUB t at=1800000000001 x",
+        "PUB t at=1960-01-01T00:00:00Z | PUB t at=1 x",
+        "PUB t at=0 key=k replace=true | PUB t key=k at=1 replace x",
+        "DPUB t key=k replace=1 5 | DPUB t key=k replace 5 x",
+        "PUB t replace=false cancel=false | PUB t x",
+        "PUB t at | PUB t x",
+        "PUB t cancel=true key=k | cancel t key=k []",
+        "PUB t at=1800000000 | E_BAD_OPTION PUB at: must be in milliseconds, but looks like seconds",
+        "PUB t at=2027-01-15T08:00:00 | E_BAD_OPTION PUB at: must be a time such as",
+        "PUB t at=%2B999999999-01-01T00:00:00Z | E_BAD_OPTION PUB at: must be a time such as",
+        "PUB t at=1 at=2 | E_BAD_OPTION PUB at: has two different values",
+        "DPUB t at=1 0 | E_BAD_OPTION DPUB at: cannot be combined with a delay",
+        "PUB t replace=true | E_BAD_OPTION PUB replace: needs a key",
+        "PUB t key=k replace=yes | E_BAD_OPTION PUB replace: must be true or false",
+        "PUB t cancel=true | E_BAD_OPTION PUB cancel: needs a key",
+        "PUB t key=k cancel=true once=o | E_BAD_OPTION PUB cancel: must have the form",
+        "DPUB t key=k cancel=true 5 | E_BAD_OPTION DPUB cancel: must have the form"
+      })
+  void theOptionsOfRemindersAreChecked(String line, String expected) {
+    assertThat(decoded(CONNECTED, raw(line, 1, "x"))).singleElement().asString().startsWith(expected);
+  }
+
+  @Test
+  void theBodyOfACancellationIsSkippedHoweverItArrives() {
+    String line = "PUB t key=k cancel=true";
+    List<String> seen = new ArrayList<>();
+    CommandDecoder decoder = new CommandDecoder(Decoding.SMALL);
+    for (byte[] command : List.of(raw(line, 0), raw(line, 4, "NOP\n"), raw("PUB t", 1, "x"))) {
+      for (byte each : command) {
+        decoder.feed(new byte[] {each}, 0, 1);
+        Decoding.drain(decoder, CONNECTED, seen);
+      }
+    }
+    assertThat(seen).containsExactly("cancel t key=k []", "cancel t key=k []", "PUB t x");
+  }
+
   @Test
   void anOptionOfACommandThatHasNoneIsRejected() {
     assertThat(decoded(CONNECTED, bytes("SUB t c from=beginning\n")))

@@ -56,6 +56,9 @@ final class Decoding {
       publish.forEachBody((array, from, length) -> bodies.add(text(array, from, length)));
       String start = publish.word() + " " + publish.topic() + options(publish);
       String headers = headers(publish.headers());
+      if (publish.options().cancels()) {
+        return "cancel " + publish.topic() + options(publish) + " " + bodies;
+      }
       return switch (publish.kind()) {
         case PUB -> {
           OptionalLong trace = publish.traceId();
@@ -83,6 +86,8 @@ final class Decoding {
   private static String options(Publish publish) {
     PublishOptions options = publish.options();
     String key = options.partitionKey().isEmpty() ? "" : " key=" + options.partitionKey();
+    key += options.atMillis() == 0 ? "" : " at=" + options.atMillis();
+    key += options.replaces() ? " replace" : "";
     return options.once().map(once -> " once=" + Long.toHexString(once.high())).orElse("") + key;
   }
 
