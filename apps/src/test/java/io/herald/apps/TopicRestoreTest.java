@@ -200,6 +200,34 @@ class TopicRestoreTest {
   }
 
   @Test
+  void schedulesAndUncanceledRemindersAreRestored() throws Exception {
+    create("jobs", "work");
+    String schedule = "/topic/schedule?topic=jobs&cron=0+0+29+2+*&zone=Asia/Tokyo&name=";
+    node.post(schedule + "kept", "old");
+    node.post(schedule + "changed", "old");
+    for (String key : List.of("sealed", "open", "overdue", "replaced")) {
+      node.publish("jobs&at=1&key=" + key, key);
+    }
+    node.post("/message/cancel?topic=jobs&key=sealed");
+    node.publish("jobs", "x".repeat(1 << 20));
+    node.post("/message/cancel?topic=jobs&key=open");
+    node.publish("jobs&at=1&key=replaced&replace=true", "replacement");
+    backUpAndDelete("jobs");
+    node.post(schedule + "changed", "new");
+
+    assertThat(merge(0, "jobs")).contains("1 schedule", "3 unfinished messages");
+
+    JsonNode schedules = node.get("/topic/schedule?topic=jobs");
+    assertThat(schedules.findValuesAsText("body")).containsExactly("new", "old");
+    assertThat(schedules.findValuesAsText("zone")).containsOnly("Asia/Tokyo");
+    node.post("/message/cancel?topic=jobs&key=overdue");
+    try (NsqConnection consumer = node.consumer("jobs", "work", 9)) {
+      assertThat(next(consumer).text()).hasSize(1 << 20);
+      assertThat(next(consumer).text()).isEqualTo("replacement");
+    }
+  }
+
+  @Test
   void orderSurvives() throws Exception {
     create("f&ordered=true", "work");
     node.post("/channel/config?topic=f&channel=work&order-by=publisher");

@@ -16,6 +16,7 @@ import java.time.zone.ZoneOffsetTransition;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
+import java.util.regex.Pattern;
 
 /**
  * A Unix cron expression in a time zone. Times are epoch milliseconds.
@@ -36,6 +37,9 @@ public final class Cron {
 
   private static final CronParser PARSER =
       new CronParser(CronDefinitionBuilder.instanceDefinitionFor(CronType.UNIX));
+
+  /** The library reads SUN as 7, and would reject a range that begins with it. */
+  private static final Pattern FROM_SUNDAY = Pattern.compile("(?i)\\bSUN-(?=\\S*$)");
 
   private static final Map<String, String> NICKNAMES =
       Map.of(
@@ -72,7 +76,7 @@ public final class Cron {
               + " such as \"30 2 * * *\", or be @hourly, @daily, @weekly, @monthly or @yearly");
     }
     try {
-      return ExecutionTime.forCron(PARSER.parse(fields).validate());
+      return ExecutionTime.forCron(PARSER.parse(FROM_SUNDAY.matcher(fields).replaceAll("0-")));
     } catch (RuntimeException invalid) { // the parser does not check all input before it uses it
       String why =
           invalid instanceof IllegalArgumentException
