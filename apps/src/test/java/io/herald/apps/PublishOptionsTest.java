@@ -204,6 +204,8 @@ class PublishOptionsTest {
         arguments(
             "header.a=" + "v".repeat(4096),
             header + "s: must be at most 4096 bytes as JSON (--max-header-size)"),
+        arguments("replace=true", "BAD_OPTION replace: needs a key"),
+        arguments("run_at=1", "BAD_OPTION run_at" + unknown + "at?"),
         arguments("onec=a", "BAD_OPTION onec" + unknown + "once?"),
         arguments("Once=a", "BAD_OPTION Once" + unknown + "once?"),
         arguments("idempotency_key=a", "BAD_OPTION idempotency_key" + unknown + "once?"),
@@ -227,13 +229,14 @@ class PublishOptionsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "at=17 | BAD_OPTION at: unknown option; the options are key, once and header.NAME"
-            + " | BAD_OPTION at: unknown option; the options are defer, key, once and header.NAME",
+        "color=17 | BAD_OPTION color: unknown option; the options are key, once, at, replace,"
+            + " cancel and header.NAME | BAD_OPTION color: unknown option; the options are defer,"
+            + " at, key, once, replace and header.NAME",
         "format=json trace_id=1 _=2 | BAD_OPTION format: unknown option | OK",
         "delay=5 | BAD_OPTION delay: unknown option; use DPUB"
             + " | BAD_OPTION delay: unknown option; did you mean defer?",
         "_whatever 0 | OK | BAD_OPTION 0: unknown option;"
-            + " the options are defer, key, once and header.NAME",
+            + " the options are defer, at, key, once, replace and header.NAME",
         "key=John _Smith | BAD_OPTION _Smith: not an option; write a space as %20 | OK",
         "key=a&once=b | BAD_OPTION key: separate options with spaces | OK",
         "key=100% | BAD_KEY key: must be URL-encoded | INVALID_REQUEST"

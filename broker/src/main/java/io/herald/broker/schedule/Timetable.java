@@ -2,6 +2,8 @@ package io.herald.broker.schedule;
 
 import io.herald.persistence.topic.Schedule;
 import io.herald.protocol.message.Marks.Occurrence;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -36,6 +38,8 @@ public final class Timetable {
 
   /** Schedules with the same timing are evaluated once. */
   private record Timing(String cron, String zone, long afterMillis) {}
+
+  private static final long CLOCK_ERROR_MILLIS = Duration.ofHours(1).toMillis();
 
   private final int partition;
   private final Function<String, Occurrence> stored;
@@ -131,6 +135,12 @@ public final class Timetable {
   }
 
   private long evaluate(String name, Timing timing, long nowMillis) {
+    if (timing.afterMillis() - nowMillis > CLOCK_ERROR_MILLIS) {
+      warnings.accept(
+          ("schedule %s was set or has fired at %s, so a clock is or was wrong. It waits for that"
+                  + " time; if this node's clock is right, delete it and set it again")
+              .formatted(name, Instant.ofEpochMilli(timing.afterMillis())));
+    }
     try {
       return Cron.of(timing.cron(), timing.zone()).due(timing.afterMillis(), nowMillis);
     } catch (IllegalArgumentException invalid) { // this node's Java may not know the zone
