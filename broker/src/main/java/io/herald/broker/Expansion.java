@@ -13,7 +13,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.stream.Stream;
 
 /**
- * Adds partitions to a topic. A marker cancels only the messages of its own partition, so keys stay
+ * Adds partitions to a topic. A marker cancels only the messages of one partition, so keys stay
  * where they are while any partition has deferred messages. The topic itself does not know that.
  */
 record Expansion(Broker broker, TopicName topic, int partitions, boolean remapsKeys) {

@@ -4,6 +4,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.IdleTimeout;
 import io.herald.broker.loop.EventLoops;
+import io.herald.broker.schedule.ScheduleLimits;
 import io.herald.cluster.membership.ClusterConfig;
 import io.herald.config.Settings;
 import java.util.HashMap;
@@ -30,7 +31,7 @@ public final class NodeConfig {
         "herald.embedded-store.sync-interval", settings.store().syncInterval().toMillis() + "ms");
     fromSettings.put("herald.embedded-store.segment-file-bytes", settings.store().segmentBytes());
     fromSettings.put(
-        "akka.remote.artery.advanced.maximum-frame-size", settings.broker().appendBytesMax());
+        "akka.remote.artery.advanced.maximum-frame-size", Math.max(settings.broker().appendBytesMax(), ScheduleLimits.MESSAGE_BYTES_MAX));
     return store
         .withFallback(ConfigFactory.systemProperties().withOnlyPath(IdleTimeout.PATH)) // for tests
         .withFallback(ConfigFactory.parseMap(fromSettings));

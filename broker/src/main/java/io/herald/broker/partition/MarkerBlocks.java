@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * Part of the actor {@link TopicPartition}.
  *
  * <p>A block is written before the manifest lists it. It is retired when its markers have expired,
- * or when most stored markers have been superseded and the rest of its own have been written again.
+ * or when most stored markers have been superseded and its remaining ones have been written again.
  * One step runs at a time, and repeating its event changes nothing.
  */
 final class MarkerBlocks {

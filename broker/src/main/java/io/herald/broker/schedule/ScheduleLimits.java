@@ -14,6 +14,9 @@ public final class ScheduleLimits {
   /** Counts names, expressions, zones and bodies. */
   public static final int TEXT_BYTES_MAX = 2 << 20;
 
+  /** An upper bound for an inter-node message with all schedules of a topic. */
+  public static final int MESSAGE_BYTES_MAX = 2 * TEXT_BYTES_MAX;
+
   /** The heap of a schedule besides its text, in the topic and its partition. */
   private static final int OVERHEAD_BYTES = 640;
 

@@ -18,7 +18,7 @@ public record ScheduleSpec(String cron, String zone, String body) {
 
   private static final String DEFAULT_ZONE = "UTC";
   private static final Pattern NAME = Pattern.compile("[a-zA-Z0-9._-]{1,64}");
-  private static final Pattern SPACES = Pattern.compile("\\s+");
+  private static final Pattern SPACES = Pattern.compile("[\\s\\h]+");
 
   /**
    * Validates and normalizes a schedule; an empty zone is UTC.
@@ -26,11 +26,8 @@ public record ScheduleSpec(String cron, String zone, String body) {
    * @throws IllegalArgumentException with a text that starts with the name of the invalid part
    */
   public static ScheduleSpec of(String cron, String zone, String body) {
-    var spec =
-        new ScheduleSpec(
-            SPACES.matcher(cron.strip()).replaceAll(" "),
-            zone.isBlank() ? DEFAULT_ZONE : zone.strip(),
-            body);
+    String zoneId = normalized(zone);
+    var spec = new ScheduleSpec(normalized(cron), zoneId.isEmpty() ? DEFAULT_ZONE : zoneId, body);
     if (Cron.of(spec.cron, spec.zone).next(0) == Cron.NEVER) { // the calendar repeats
       throw new IllegalArgumentException("cron: no date matches \"" + spec.cron + "\"");
     } else if (body.isEmpty() || body.getBytes(UTF_8).length > BODY_BYTES_MAX) {
@@ -43,6 +40,11 @@ public record ScheduleSpec(String cron, String zone, String body) {
 
   public static ScheduleSpec of(Schedule stored) {
     return new ScheduleSpec(stored.cron(), stored.zone(), stored.body());
+  }
+
+  /** Text that is copied from a web page may have no-break spaces. */
+  private static String normalized(String text) {
+    return SPACES.matcher(text).replaceAll(" ").strip();
   }
 
   /** Throws IllegalArgumentException unless a schedule may have this name. */

@@ -99,7 +99,7 @@ class CronTest {
 
   @Test
   void aScheduleIsNormalized() {
-    assertThat(ScheduleSpec.of(" 0\t1  * * * ", "", " x "))
+    assertThat(ScheduleSpec.of(" 0\t1  *\u00a0* * ", "", " x "))
         .isEqualTo(new ScheduleSpec("0 1 * * *", "UTC", " x "));
   }
 
