@@ -358,7 +358,7 @@ public final class LocalBroker implements Broker {
 
   /**
    * Takes the periodic samples. The metrics history is skipped until the stored topics have loaded,
-   * so that graphs do not start with an empty node.
+   * and while the node cannot reach any, so that graphs do not show an empty node.
    */
   private void sample() {
     shared.heap().count(NodeClock.monotonicNanos());
@@ -367,7 +367,8 @@ public final class LocalBroker implements Broker {
     stats.clientConnections().values().forEach(connection -> connection.sample(now));
     logShortages();
     NodeClock.save(settings.node().clockFile());
-    if (recovered.toCompletableFuture().isDone()) {
+    boolean isBlind = stats.topics().isEmpty() && incompleteReason(Optional.empty()).isPresent();
+    if (recovered.toCompletableFuture().isDone() && !isBlind) {
       stats
           .sampler()
           .sample(NodeClock.monotonicNanos(), NodeClock.instant())

@@ -31,7 +31,8 @@ public final class NodeConfig {
         "herald.embedded-store.sync-interval", settings.store().syncInterval().toMillis() + "ms");
     fromSettings.put("herald.embedded-store.segment-file-bytes", settings.store().segmentBytes());
     fromSettings.put(
-        "akka.remote.artery.advanced.maximum-frame-size", Math.max(settings.broker().appendBytesMax(), ScheduleLimits.MESSAGE_BYTES_MAX));
+        "akka.remote.artery.advanced.maximum-frame-size",
+        Math.max(settings.broker().appendBytesMax(), ScheduleLimits.MESSAGE_BYTES_MAX));
     return store
         .withFallback(ConfigFactory.systemProperties().withOnlyPath(IdleTimeout.PATH)) // for tests
         .withFallback(ConfigFactory.parseMap(fromSettings));

@@ -178,7 +178,8 @@ record ExtractedTopic(Path directory, TopicName name, TopicState state) {
   }
 
   private static MessageBatch batch(Stored event) throws IOException {
-    return ((MessagesAppended) BATCHES.fromBinary(event.payload().array(), event.manifest())).batch();
+    return ((MessagesAppended) BATCHES.fromBinary(event.payload().array(), event.manifest()))
+        .batch();
   }
 
   /** The cursor of a new channel, which starts with the messages that wait for one. */

@@ -100,7 +100,9 @@ public record ImportBatch(List<Message> messages, Layout layout, boolean hasOrig
       this(timestampNanos, body, 0, "", "", Optional.empty());
     }
 
-    /** An overdue message that was never delivered stays deferred, so that its key can cancel it. */
+    /**
+     * An overdue message that was never delivered stays deferred, so that its key can cancel it.
+     */
     boolean isDeferred(long nowMillis) {
       boolean isReminder = !key.isEmpty() && origin.filter(it -> it.attempts() == 0).isPresent();
       return dueMillis > (isReminder ? 0 : nowMillis);

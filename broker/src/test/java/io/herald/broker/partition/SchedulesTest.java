@@ -223,7 +223,9 @@ class SchedulesTest {
   private boolean passivate(boolean isQuery) {
     var topic = world.kit.<TopicProtocol.Command>createTestProbe();
     world.tell(new Passivate(1, world.store().revision(), 0, isQuery, topic.ref()));
-    return topic.expectMessageClass(TopicProtocol.PartitionIdle.class, PartitionWorld.TIMEOUT).isIdle();
+    return topic
+        .expectMessageClass(TopicProtocol.PartitionIdle.class, PartitionWorld.TIMEOUT)
+        .isIdle();
   }
 
   @Test

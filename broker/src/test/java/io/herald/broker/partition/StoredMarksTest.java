@@ -77,7 +77,8 @@ class StoredMarksTest {
 
   private void cancelMany(int count) {
     for (int from = 0; from < count; from += 1000) {
-      world.expectAppended(send(IntStream.range(from, from + 1000).mapToObj(n -> "k" + n).toList()));
+      world.expectAppended(
+          send(IntStream.range(from, from + 1000).mapToObj(n -> "k" + n).toList()));
     }
   }
 

@@ -376,7 +376,15 @@ final class EveryFeature {
     }
     if (recorded.containsKey("/topic/describe?topic=reminders")) {
       consume(
-          "reminders", "kept", "replacement", "1099-0", "1099-1", "1099-2", "1100-0", "1100-1", "1100-2");
+          "reminders",
+          "kept",
+          "replacement",
+          "1099-0",
+          "1099-1",
+          "1099-2",
+          "1100-0",
+          "1100-1",
+          "1100-2");
     }
     useData();
   }

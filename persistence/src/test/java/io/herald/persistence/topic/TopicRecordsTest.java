@@ -31,7 +31,9 @@ class TopicRecordsTest extends GoldenFilesTest {
 
   private static final TopicEvent SCHEDULES_SET =
       new TopicEvent.SchedulesSet(
-          Map.of("nightly", new Schedule("30 2 * * *", "Europe/Berlin", "é", 1, 6, 1_800_000_000_000L)));
+          Map.of(
+              "nightly",
+              new Schedule("30 2 * * *", "Europe/Berlin", "é", 1, 6, 1_800_000_000_000L)));
 
   /** Manifest → the object that its golden file contains. */
   static Map<String, Object> samples() {

@@ -294,7 +294,10 @@ class CommandDecoderTest {
         "DPUB t key=k cancel=true 5 | E_BAD_OPTION DPUB cancel: must have the form"
       })
   void theOptionsOfRemindersAreChecked(String line, String expected) {
-    assertThat(decoded(CONNECTED, raw(line, 1, "x"))).singleElement().asString().startsWith(expected);
+    assertThat(decoded(CONNECTED, raw(line, 1, "x")))
+        .singleElement()
+        .asString()
+        .startsWith(expected);
   }
 
   @Test
