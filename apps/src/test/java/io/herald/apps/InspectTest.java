@@ -120,7 +120,7 @@ class InspectTest {
     awaitState(got.get(2).id(), "waiting"); // its consumer has gone
     stop();
     start();
-    assertThat(state(got.get(0).id())).isEqualTo("ended");
+    assertThat(state(got.get(0).id())).isEqualTo("finished");
     assertThat(state(got.get(1).id())).isEqualTo("deferred");
     assertThat(state(got.get(2).id())).isEqualTo("waiting");
     assertThat(ids("ready")).hasSize(4);

@@ -296,7 +296,7 @@ record BacklogRules(ChannelState state, Instant now) {
       case REQUEUES ->
           "%s and %s deferred, and its consumers requeue at least as many as they finish"
               .formatted(has, grouped(state.value(Count.DEFERRED)));
-      case RATE_LIMIT -> has + ", because it has reached its rate limit";
+      case RATE_LIMIT -> has + ", because it has reached its rate limit or max-in-flight";
       case LOW_MEMORY -> has + ", because memory for deliveries is low";
       case DEAD_LETTER_TOPIC -> has + ", and its dead-letter topic has not accepted some of them";
       case BUSY_KEYS -> has + " behind earlier ones of the same " + unit();
