@@ -87,7 +87,7 @@ class DelayAndExpiryTest {
       assertThat(node.herald("message", "cancel", "t", "c", later.get(1)))
           .contains("canceled message " + later.get(1) + " in t/c");
       assertThat(rejection(later.get(0)))
-          .isEqualTo("message " + later.get(0) + " is ended in channel c");
+          .isEqualTo("message " + later.get(0) + " is canceled in channel c");
       for (int n = 0; n < 3; n++) {
         ReceivedMessage delivery = next(consumer);
         got.add(delivery.text());

@@ -30,8 +30,14 @@ class TraceOutcomesTest {
     node.stop();
   }
 
+  private static void expectOutcomes(Map<String, String> idsByOutcome) {
+    idsByOutcome.forEach(
+        (outcome, id) ->
+            assertThat(node.herald("trace", "t", id)).containsPattern("\nc +" + outcome + "\\b"));
+  }
+
   @Test
-  void eachOutcomeHasItsOwnStateUntilARestart() throws Exception {
+  void eachOutcomeHasItsOwnStateAlsoAfterARestart() throws Exception {
     String channel = create("t");
     Map<String, String> ids = new LinkedHashMap<>(); // by outcome
     ids.put("emptied", publish("t", ""));
@@ -47,15 +53,10 @@ class TraceOutcomesTest {
       consumer.fin(next(consumer).id());
       await("t", ids.get("finished"), "finished");
     }
-    for (Map.Entry<String, String> each : ids.entrySet()) {
-      assertThat(node.herald("trace", "t", each.getValue()))
-          .containsPattern("\nc +" + each.getKey() + "\\b");
-    }
+    expectOutcomes(ids);
 
     node.restart();
-    for (String id : ids.values()) {
-      assertThat(node.herald("trace", "t", id)).containsPattern("\nc +ended\n").contains("knows");
-    }
+    expectOutcomes(ids);
     node.post("/channel/seek" + channel + "&to=beginning");
     try (NsqConnection consumer = node.consumer("t", "c", 1)) {
       consumer.fin(next(consumer).id());

@@ -20,7 +20,8 @@ public enum Cause {
   REQUEUES(
       "Check their logs for errors, and set the channel's max-attempts to dead-letter messages"
           + " that always fail."),
-  RATE_LIMIT("Raise rate-limit, rate-limit-bytes or max-in-flight with herald channel config CHANNEL."),
+  RATE_LIMIT(
+      "Raise rate-limit, rate-limit-bytes or max-in-flight with herald channel config CHANNEL."),
   LOW_MEMORY("Look for consumers that do not read their connection, or raise HERALD_HEAP."),
   DEAD_LETTER_TOPIC(
       "Check whether that topic is full or unavailable; the node's log has the error."),
