@@ -59,6 +59,7 @@ public final class Footprint {
               "DiskKeeper.candidates",
               // Limited by a constant.
               "DataSettings.(own|agreed)",
+              "Newest.(changes|rejections)", // of the audit log
               "QueryTime.debts", // repaid only when the next query arrives
               "file commit/.*|CommitFile.dirtyFiles",
               "file history/.*|MetricsHistory.writers.*|Sum.entries",
