@@ -34,7 +34,7 @@ import java.util.regex.Pattern;
 
 /**
  * A TCP consumer on a separate thread, which records every delivery. The options of its step are
- * {@code rdy}, {@code timeout} in milliseconds, a header {@code filter}, and its answers to {@code
+ * {@code rdy}, {@code timeout} in milliseconds or 0 for that of the channel, a header {@code filter}, and its answers to {@code
  * poison} messages and to the {@code others}:
  *
  * <pre>
@@ -49,6 +49,7 @@ import java.util.regex.Pattern;
  */
 final class Consumer {
   private static final int TIMEOUT_MILLIS = 20_000;
+  private static final int NODE_TIMEOUT_MILLIS = 60_000;
   private static final int READY = 50;
   private static final int STOCK_ATTEMPTS = 5;
   private static final Pattern REJECTION = Pattern.compile("E_\\w+_FAILED \\w+ (\\p{XDigit}{16}) ");
@@ -93,11 +94,7 @@ final class Consumer {
     Call subscription = run.history.begin();
     Call creation = run.history.begin();
     channel.create(creation);
-    ConsumerSession session =
-        run.history.opened(
-            channel,
-            Duration.ofMillis(step.number("timeout", TIMEOUT_MILLIS)),
-            step.number("rdy", READY));
+    ConsumerSession session = begin(run, step);
     NsqConnection connection = null;
     try {
       connection = run.node(step).connect();
@@ -124,6 +121,15 @@ final class Consumer {
     consumer.reader = CompletableFuture.runAsync(consumer::read, run.threads);
     run.consumers.add(consumer);
     return Optional.of(consumer);
+  }
+
+  private static ConsumerSession begin(Run run, Step step) {
+    int own = step.number("timeout", TIMEOUT_MILLIS);
+    Duration timeout = Duration.ofMillis(own == 0 ? NODE_TIMEOUT_MILLIS : own);
+    ConsumerSession session =
+        run.history.opened(run.channel(step), timeout, step.number("rdy", READY));
+    session.hasOwnTimeout = own != 0;
+    return session;
   }
 
   private static String identity(Step step) {
@@ -294,7 +300,9 @@ final class Consumer {
       runtime.await(
           runtime.completeAfter(Duration.ofMillis(Await.limitMillis()), reader.copy(), null));
       // The rejection of a FIN that came after its timeout may not have arrived.
-      if (!isBroken && !step.options().containsKey("timeout")) {
+      if (!isBroken
+          && !step.options().containsKey("timeout")
+          && !channel.mayHaveTimeouts(subscription.begin, run.history.now())) {
         session.wasHeard();
       }
     } catch (IOException alreadyClosed) {

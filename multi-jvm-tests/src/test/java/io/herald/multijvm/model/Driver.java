@@ -96,6 +96,7 @@ final class Driver implements AutoCloseable {
     final Publisher publisher;
     final Faults faults;
     final Liveness liveness;
+    final Schedules schedules;
     int steps;
 
     Execution(Run run) {
@@ -104,6 +105,7 @@ final class Driver implements AutoCloseable {
       this.publisher = new Publisher(run);
       this.faults = new Faults(run);
       this.liveness = new Liveness(run, operator, publisher, faults);
+      this.schedules = new Schedules(run);
     }
 
     /** Without its topic, a request for a channel or a setting would only return 404. */
@@ -146,14 +148,18 @@ final class Driver implements AutoCloseable {
         publisher.publish(step);
       } else if (Faults.VERBS.contains(step.verb())) {
         faults.inject(step);
+      } else if (Schedules.VERBS.contains(step.verb())) {
+        schedules.execute(step);
       } else {
         switch (step.verb()) {
           case "republish" -> publisher.republish(step);
+          case "cancel-by-PUB" -> publisher.cancel(step);
           case "SUB" -> subscribe(step);
           case "CLS" -> run.closeConsumers(run.channel(step));
           case "/channel/receive" -> Consumer.receive(run, step);
           case "SUB_ORDERED", "SUB_ADVANCED", "INTERNAL_CREATE_TOPIC" -> operator.command(step);
           case "inspect" -> operator.inspect(step);
+          case "outcomes" -> operator.traceOutcomes(step);
           case "probe" -> liveness.probe(step);
           case "settle" -> liveness.settle();
           case "await-idle" ->
@@ -187,6 +193,7 @@ final class Driver implements AutoCloseable {
       liveness.settle();
       run.checkHistory();
       deployment.growDisks();
+      schedules.finish();
       deployment.finishBackups();
       for (TopicHistory topic : run.topics) {
         for (String path : REJECTED) {

@@ -354,7 +354,7 @@ final class Faults {
       boolean mayBeInside =
           mayContain(victim, objects, topic, message)
               || topic.channels.stream()
-                  .anyMatch(each -> each.mayBeDeadLetter(message, run.history.now()));
+                  .anyMatch(each -> each.mayBeCopied(message, run.history.now()));
       if (mayBeInside && topic.mayBeEvicted(message)) {
         message.mayBeDestroyed = true;
         topic.mayHaveLostSegments = true;

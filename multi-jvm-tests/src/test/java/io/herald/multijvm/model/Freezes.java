@@ -6,7 +6,9 @@ import io.herald.multijvm.faults.history.Invariant;
 import io.herald.multijvm.faults.history.Message;
 import io.herald.multijvm.faults.history.TopicHistory;
 import io.herald.multijvm.model.Run.Reply;
+import java.util.ArrayList;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 
 /**
@@ -18,6 +20,7 @@ final class Freezes {
   private static final long NEVER = Long.MAX_VALUE;
 
   private final Run run;
+  private final List<Call> endedFreezes = new ArrayList<>();
   private boolean mayBeFrozen;
   private long frozenSince = NEVER;
   private boolean isSuperseded;
@@ -157,8 +160,18 @@ final class Freezes {
 
   private void forgetFreeze() {
     check();
+    if (frozenSince != NEVER) {
+      endedFreezes.add(run.history.between(frozenSince + 1, run.history.now() - 1));
+    }
     frozenSince = NEVER;
     isSuperseded = false;
+  }
+
+  /** Fails if the site was frozen when it did something by itself. */
+  void checkOpenAt(long time, String action) {
+    if (time > frozenSince || endedFreezes.stream().anyMatch(each -> each.overlaps(time, time))) {
+      throw new Finding(Invariant.I17_FROZEN, "the frozen site has " + action);
+    }
   }
 
   private void check() {

@@ -22,7 +22,8 @@ import java.util.stream.Stream;
  * for a topic and {@code T/C} for a channel; {@code ;} separates consecutive steps, and {@code *}
  * stands for any of the script's templates.
  *
- * <p>In the simulation, the seeds 100 to 199, 300 to 399 and so on span months.
+ * <p>In the simulation, the seeds 100 to 199, 300 to 399 and so on span months. From 1000 on,
+ * the first half of every hundred seeds adds the {@link JobFeatures}.
  */
 final class Generator {
   private static final int LINES = 30;
@@ -32,15 +33,15 @@ final class Generator {
   private static final Pattern ALONE =
       Pattern.compile(
           "settle|probe|restore|small-disk|archive|-object|-segment|republish|wait|CLS|late=| & "
-              + "|age for|downtime|old-counters");
+              + "|age for|downtime|old-counters|occurrences|outcomes");
 
   private static final Pattern NODE_FAULT =
       Pattern.compile(
           "^(crash|power-cut|restart|kill|suspend|isolate|transfer|grow|repair|/cluster/)");
-  private static final String KEY = "{key=k1|key=k1|key=k2|key=k3|}";
-  private static final String POISON = "{poison=true|}";
-  private static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
-  private static final String FLOOD =
+  static final String KEY = "{key=k1|key=k1|key=k2|key=k3|}";
+  static final String POISON = "{poison=true|}";
+  static final String SUB = "SUB T/C rdy={1|4|100|100} {stay=true||}";
+  static final String FLOOD =
       "{MPUB|/mpub} T batches={3|5} count=8 size=65000 {compressible=true|} " + KEY + " " + POISON;
   private static final String FILL = "MPUB T batches=60 count=8 size=65000 poison=true " + KEY;
 
@@ -130,7 +131,7 @@ final class Generator {
   record Feature(
       String name, int share, Predicate<Store> stores, String setup, List<String> steps) {}
 
-  private static Feature feature(String name, int share, String setup, String... steps) {
+  static Feature feature(String name, int share, String setup, String... steps) {
     return new Feature(name, share, any -> true, setup, List.of(steps));
   }
 
@@ -504,6 +505,7 @@ final class Generator {
   private final Random random;
   private final Store store;
   private final boolean spansMonths;
+  private final boolean hasJobs;
   private final List<String> templates = new ArrayList<>();
   private final Set<String> chosen = new HashSet<>();
 
@@ -512,6 +514,7 @@ final class Generator {
 
   private Generator(long seed, Store store) {
     this.spansMonths = store.isSimulated() && seed / 100 % 2 == 1;
+    this.hasJobs = seed >= 1000 && seed % 100 < 50;
     this.random = new Random(new SplittableRandom(seed).nextLong());
     this.store = store;
   }
@@ -536,10 +539,7 @@ final class Generator {
     List<String> lines = new ArrayList<>(expand("{/channel/create a/c|/channel/create a/c|}"));
     // Half of the simulated scripts have twice the features, for rarer combinations.
     int density = store.isSimulated() ? 1 + random.nextInt(2) : 1;
-    // A long script has fewer, because many excuse a kept or deleted message; a small disk, all.
-    List<Feature> usual =
-        FEATURES.stream().filter(it -> !spansMonths || !it.name().equals("small-disk")).toList();
-    lines.addAll(choose(usual, spansMonths ? density * density / 4.0 : density, only));
+    lines.addAll(chooseUsual(density, only));
     if (spansMonths) {
       lines.addAll(0, expand("{old-counters bits={31|32} messages={1|3|10|30}|}"));
       lines.addAll(choose(LONG_FEATURES, 1, only));
@@ -572,6 +572,21 @@ final class Generator {
       lines.addAll(ending);
     }
     return new Script(lines);
+  }
+
+  /**
+   * A long script has fewer features, because many excuse a kept or deleted message; a small disk,
+   * all. A script with jobs has fewer to leave room for their steps.
+   */
+  private List<String> chooseUsual(int density, Set<String> only) {
+    List<Feature> usual =
+        FEATURES.stream().filter(it -> !spansMonths || !it.name().equals("small-disk")).toList();
+    double share = spansMonths ? density * density / 4.0 : hasJobs ? density / 2.0 : density;
+    List<String> setup = choose(usual, share, only);
+    if (hasJobs || !only.isEmpty()) {
+      setup.addAll(choose(JobFeatures.ALL, 1, only));
+    }
+    return setup;
   }
 
   /** Inserts its steps into a finished script, so that its points overlap all other features. */

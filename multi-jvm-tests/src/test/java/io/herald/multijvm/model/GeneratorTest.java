@@ -95,6 +95,16 @@ class GeneratorTest {
   }
 
   @Test
+  void theSimulationsFixedSeedsCoverAllJobFeatures() {
+    Set<String> missing =
+        new TreeSet<>(JobFeatures.ALL.stream().map(Generator.Feature::name).toList());
+    LongStream.range(1000, 1016)
+        .forEach(seed -> missing.removeAll(Generator.features(seed, Store.SIMULATED)));
+
+    assertThat(missing).isEmpty();
+  }
+
+  @Test
   void aNodeThatRejectsEverySeekHasNotBeenExercised() {
     Tally tally = new Tally();
     tally.count("/channel/seek", false);

@@ -25,6 +25,12 @@ final class Liveness {
   /** How late a delay and a timeout may end together, and the poll that notices it. */
   private static final long LATE_MILLIS_MAX = 300;
 
+  private static final int SLOW_PER_SECOND = 100;
+  private static final int PROBE_TIMEOUT_MILLIS = 1000;
+
+  /** Far beyond every {@code max-retry-delay} of the scripts. */
+  private static final int EXCESSIVE_DELAY_MILLIS = 30_000;
+
   private final Run run;
   private final Operator operator;
   private final Publisher publisher;
@@ -47,8 +53,8 @@ final class Liveness {
    * Ends all faults. Every channel must then drain, although poison messages still fail, and
    * publishes must be accepted. After the dead letters are redriven, nothing may be missing.
    *
-   * <p>The operator only undoes what the script has asked for: it resumes, unblocks, and skips
-   * segments that the archive has destroyed.
+   * <p>The operator only undoes what the script has asked for: it resumes, unblocks, removes slow
+   * rate limits, and skips segments that the archive has destroyed.
    */
   void settle() throws Exception {
     run.closeConsumers(null);
@@ -141,11 +147,19 @@ final class Liveness {
       if (!shown.isMissingNode()) {
         isDrained &=
             isDone(channel.isPaused.mayBe(true, now, now), "/channel/unpause " + name(channel));
+        isDrained &=
+            isDone(mayBeSlow(channel), "/channel/config %s rate-limit=".formatted(name(channel)));
         consume(channel, isPoisonFailing);
         isDrained &= shown.path("lag_messages").asLong() == 0;
       }
     }
     return isDrained;
+  }
+
+  /** Whether it may have a rate limit that a backlog would take minutes to pass. */
+  private boolean mayBeSlow(ChannelHistory channel) {
+    return channel.settings.since("rate-limit", run.history.now()).stream()
+        .anyMatch(each -> !each.isEmpty() && Settings.perSecond(each) < SLOW_PER_SECOND);
   }
 
   /** Sends a request unless it is needless or has succeeded, and says whether it was. */
@@ -226,7 +240,8 @@ final class Liveness {
   /**
    * Checks, without ending any fault, that a new message is accepted, delivered and retried. It may
    * wait behind a message that is only in an archive that cannot be read; its retry may not. With
-   * {@code timeout=true}, the consumer lets it time out instead of requeuing it.
+   * {@code timeout=true}, the consumer lets it time out instead of requeuing it. With {@code
+   * policy=true}, it relies on the channel's timeout, or on the cap for its delay.
    */
   void probe(Step step) throws Exception {
     ChannelHistory channel = run.channel(step);
@@ -250,8 +265,8 @@ final class Liveness {
           probe[0] = publisher.publish(publish);
           return probe[0].publish.isOk();
         });
-    String failure = step.is("timeout") ? "hold timeout=1000" : "REQ";
-    Step subscribe = Step.parse("SUB %s poison=%s".formatted(name(channel), failure));
+    Failure failure = failure(step, channel);
+    Step subscribe = Step.parse("SUB %s poison=%s".formatted(name(channel), failure.answer()));
     Consumer[] consumer = new Consumer[1];
     long begin = run.history.now();
     run.await(
@@ -265,7 +280,7 @@ final class Liveness {
               || (count == 0 && mayWait && run.history.now() - begin > OPTIONAL_WAIT.toMillis());
         });
     long sent = probe[0].publish.begin;
-    long due = sent + step.number("defer", 0) + (step.is("timeout") ? 1000 : 0);
+    long due = sent + step.number("defer", 0) + failure.millis();
     long late = consumer[0] == null ? 0 : consumer[0].receivedAt(probe[0]) - due;
     if (isIdle
         && late > LATE_MILLIS_MAX
@@ -275,6 +290,32 @@ final class Liveness {
           Invariant.I6_TIMELY, "%s retried %s %d ms late".formatted(channel, probe[0], late));
     }
     run.closeConsumers(channel);
+  }
+
+  /** How a consumer fails a probe, and the longest time until the retry. */
+  private record Failure(String answer, long millis) {}
+
+  private Failure failure(Step step, ChannelHistory channel) {
+    long now = run.history.now();
+    long delay =
+        channel.settings.since("retry-delay", now).stream()
+            .mapToLong(each -> each.isEmpty() ? 0 : Settings.millis(each) * 6 / 5)
+            .max()
+            .orElseThrow();
+    if (step.is("timeout")) {
+      String timeout = channel.settings.constantSince("msg-timeout", now);
+      return step.is("policy")
+              && !timeout.isEmpty()
+              && Settings.millis(timeout) < Run.STALL_LIMIT.toMillis() / 2
+          ? new Failure("hold timeout=0", Settings.millis(timeout) + delay)
+          : new Failure("hold timeout=" + PROBE_TIMEOUT_MILLIS, PROBE_TIMEOUT_MILLIS + delay);
+    }
+    String cap = channel.settings.constantSince("max-retry-delay", now);
+    return step.is("policy")
+            && !cap.isEmpty()
+            && !channel.settings.constantSince("retry-delay", now).isEmpty()
+        ? new Failure("REQ delay=" + EXCESSIVE_DELAY_MILLIS, Settings.millis(cap))
+        : new Failure("REQ", delay);
   }
 
   private static boolean isUnlimited(ChannelHistory channel, long since) {
@@ -293,7 +334,8 @@ final class Liveness {
             .allMatch(each -> each.is(false, now, now))
         && Stream.of("ttl", "limit-bytes", "overflow-limit-bytes")
             .allMatch(each -> topic.settings.isUnsetSince(each, now))
-        && Stream.of("skip", "max-attempts")
+        && !mayBeSlow(channel)
+        && Stream.of("skip", "max-attempts", "max-in-flight")
             .allMatch(each -> channel.settings.isUnsetSince(each, now))
         && !channel.settings.since("order-by", now).contains("partition");
   }

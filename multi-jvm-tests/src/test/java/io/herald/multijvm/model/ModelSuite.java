@@ -41,6 +41,10 @@ abstract class ModelSuite {
           "/channel/empty",
           "/channel/seek",
           "/channel/redrive",
+          "/channel/replay",
+          "/message/cancel",
+          "traced as finished",
+          "traced as emptied",
           "/topic/config");
 
   /** Reaches every rule of the checker with a single crash, because a start is expensive. */
@@ -82,6 +86,30 @@ abstract class ModelSuite {
       /channel/empty b/c
       """;
 
+  /** The steps of {@link JobFeatures} that need no long waits. */
+  private static final String JOBS =
+      """
+      /channel/create a/c
+      /channel/config a/c retry-delay=1s max-retry-delay=2s max-attempts=2 max-in-flight=2
+      /channel/create b/c
+      /channel/create b/d
+      /channel/config b/c msg-timeout=2s max-msg-timeout=2s rate-limit=600/m
+      /topic/schedule
+      MPUB a count=5 poison=true
+      SUB a/c others=hold poison=hold
+      MPUB b count=3 key=k1
+      /channel/empty b/d
+      PUB b key=k2 at=1000
+      PUB b key=k2 at=1500 replace=true
+      /pub b key=k3 at=1000
+      /message/cancel b key=k3
+      /topic/schedule/run
+      SUB b/c timeout=0
+      settle
+      outcomes b
+      /channel/replay b/c from=beginning key=k1
+      """;
+
   private final Store store;
   private final List<Long> seeds;
   private final Duration campaign;
@@ -115,6 +143,7 @@ abstract class ModelSuite {
   @Test
   void fixedScriptsMatchTheModel() throws Exception {
     assertPasses(TOUR);
+    assertPasses(JOBS);
     for (long seed : seeds) {
       assertThat(driver.run(Generator.script(seed, store, Set.of())))
           .as("-Dmodel.seed=%d", seed)

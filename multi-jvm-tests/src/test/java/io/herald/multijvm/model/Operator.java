@@ -31,6 +31,9 @@ import java.util.function.Predicate;
  * node}, {@code after}, {@code late} and {@code message} are the request's parameters.
  */
 final class Operator {
+  /** The most messages that one step traces. */
+  private static final int TRACED_MAX = 12;
+
   private final Run run;
 
   Operator(Run run) {
@@ -61,10 +64,7 @@ final class Operator {
       query += "&confirm=true"; // the model knows which messages a setting may discard
     }
     Reply reply = run.post(run.node(step), step.verb() + query, body);
-    boolean hasStages = step.verb().matches("/topic/apply|/channel/redrive");
-    run.end(
-        call,
-        hasStages && !reply.isOk() && reply.status() != 404 ? Outcome.UNKNOWN : reply.outcome());
+    run.end(call, mayBePartial(step, reply) ? Outcome.UNKNOWN : reply.outcome());
     if (step.verb().matches(".*/(delete|empty|seek|setoffset|config|pause|unpause)")) {
       run.history.answered(step.verb() + query + body, call, reply.status() == 404);
     }
@@ -80,6 +80,14 @@ final class Operator {
           Invariant.I11_REMEMBERED, step.verb() + query + " is valid, but got " + reply.json());
     }
     return reply;
+  }
+
+  private static boolean mayBePartial(Step step, Reply reply) {
+    if (step.verb().equals("/channel/replay") && reply.json().path("more").asBoolean()) {
+      return true;
+    }
+    boolean hasStages = step.verb().matches("/topic/apply|/channel/(redrive|replay)");
+    return hasStages && !reply.isOk() && reply.status() != 404;
   }
 
   /** A discarded backlog can be replayed. Another step could finish its messages just before. */
@@ -129,12 +137,14 @@ final class Operator {
       case "/topic/pause" -> topic.isPaused.write(call, true);
       case "/topic/unpause" -> topic.isPaused.write(call, false);
       case "/topic/empty" -> {
+        topic.channels.forEach(each -> each.outcomes.mayCause(call, "emptied"));
         if (step.is("channels")) {
           topic.empty(call);
         } else {
           topic.dropHeld(call);
         }
       }
+      case "/message/cancel" -> topic.cancellations.add(call, step.text("key"));
       case "/topic/delete" -> topic.delete(call);
       case "/topic/skip-lost" -> {} // may remove only what the archive has destroyed
       case "/topic/apply" -> {
@@ -172,7 +182,10 @@ final class Operator {
       case "/channel/config" -> configure(channel, call, parameters);
       case "/channel/pause" -> channel.isPaused.write(call, true);
       case "/channel/unpause" -> channel.isPaused.write(call, false);
-      case "/channel/empty" -> channel.skip(call, any -> Effect.CERTAIN);
+      case "/channel/empty" -> {
+        channel.skip(call, any -> Effect.CERTAIN);
+        channel.outcomes.mayCause(call, "emptied");
+      }
       case "/channel/delete" -> channel.delete(call, true);
       case "/channel/seek" ->
           parameters.put("to", seek(step, call, step.text("to"), step.is("confirm")));
@@ -184,9 +197,11 @@ final class Operator {
         Message message =
             chosen(step, each -> each.publish.delayMillis() > 0 || run.isPoison(each));
         channel.discard(call, each -> each == message ? Effect.CERTAIN : Effect.NONE);
+        channel.outcomes.mayCause(call, "canceled");
         parameters.put("id", "%016x".formatted(message == null ? 0 : message.id));
       }
       case "/channel/unblock" -> channel.unblock(call, step.text("action").equals("skip"));
+      case "/channel/replay" -> replay(step, call, parameters);
       case "/channel/redrive" -> {} // the message stays unfinished
       default -> throw new IllegalArgumentException(step.verb());
     }
@@ -227,6 +242,7 @@ final class Operator {
       Function<Message, Effect> isAhead = each -> isAhead(each, actual, target);
       channel.rewind(call, each -> inPartition(step, each, isAhead.apply(each)));
       if (mayDiscard) {
+        channel.outcomes.mayCause(call, "skipped");
         // A position that the channel has already read past is a rewind.
         boolean isForward = actual.equals("end");
         channel.skip(
@@ -234,11 +250,38 @@ final class Operator {
             each -> inPartition(step, each, isAhead.apply(each).inverse().certainIf(isForward)));
       }
     }
-    return switch (actual) {
+    return position(actual, target);
+  }
+
+  /** Replays {@code from} a position, with {@code to=time} only up to the chosen message. */
+  private void replay(Step step, Call call, Map<String, String> parameters) {
+    Message target = chosen(step, any -> true);
+    String kind = target == null ? "beginning" : step.text("from");
+    parameters.put("from", position(kind, target));
+    parameters.computeIfPresent("to", (any, to) -> target == null ? null : position(to, target));
+    parameters.computeIfPresent("once", (any, flag) -> "r" + call.begin);
+    parameters.computeIfPresent("header", (any, value) -> "k%3D" + value);
+    boolean hasEnd = parameters.containsKey("to");
+    String key = step.text("key") + step.text("header");
+    Function<Message, Effect> selected =
+        each -> {
+          Effect isBeforeEnd = hasEnd ? isAhead(each, "time", target).inverse() : Effect.CERTAIN;
+          return isBeforeEnd == Effect.NONE || !(key.isEmpty() || key.equals(each.publish.key))
+              ? Effect.NONE
+              : isAhead(each, kind, target).certainIf(isBeforeEnd == Effect.CERTAIN);
+        };
+    if (!step.is("dry_run")) {
+      run.channel(step).replays.add(call, selected);
+      run.topic(step).mayHaveCopies = true;
+    }
+  }
+
+  private static String position(String kind, Message target) {
+    return switch (kind) {
       case "id" -> "id:%016x".formatted(target.id);
       case "offset" -> "offset:" + target.offset();
       case "time" -> "timestamp:" + target.publish.begin;
-      default -> actual;
+      default -> kind;
     };
   }
 
@@ -291,6 +334,7 @@ final class Operator {
                 each.partition() % MessageId.OVERFLOW_PARTITION > 0
                     ? Effect.NONE
                     : Effect.POSSIBLE);
+        channel.outcomes.mayCause(call, "skipped");
         line += " special:-1";
       }
     }
@@ -354,6 +398,35 @@ final class Operator {
       }
       run.get(run.node(step), "/message/search" + Run.query(channel.topic) + "&body=none&limit=3");
       previewRewind(step);
+    }
+  }
+
+  /** Traces messages from all over a topic, and compares their states with the model. */
+  void traceOutcomes(Step step) throws InterruptedException {
+    TopicHistory topic = run.topic(step);
+    if (topic.mayHaveLostSegments || run.deployment.mayHaveHadDamage()) {
+      return;
+    }
+    List<Message> known = topic.messages.stream().filter(each -> each.publish.isOk()).toList();
+    for (int n = known.size() - 1; n >= 0; n -= 1 + known.size() / TRACED_MAX) {
+      Message message = known.get(n);
+      long askedAt = run.history.now();
+      String path = "/message/trace%s&id=%016x".formatted(Run.query(topic), message.id);
+      Reply reply = run.get(run.node(step), path);
+      if (!reply.isOk() && reply.status() != 404) {
+        return;
+      }
+      // A new topic of the same name may use the ID again.
+      if (reply.json().toString().contains("<m" + message.number + ">")) {
+        for (JsonNode shown : reply.json().path("channels")) {
+          String name = shown.path("channel").asText();
+          String state = shown.path("state").asText();
+          topic.channels.stream()
+              .filter(each -> each.name.equals(name))
+              .forEach(each -> each.outcomes.check(message, state, askedAt, run.deployment.limits()));
+          run.tally.count("traced as " + state, true);
+        }
+      }
     }
   }
 

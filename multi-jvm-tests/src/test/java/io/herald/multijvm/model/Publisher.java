@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.joining;
 
 import io.herald.broker.imports.ImportBatch;
+import io.herald.multijvm.faults.history.Call;
 import io.herald.multijvm.faults.history.Call.Outcome;
 import io.herald.multijvm.faults.history.Finding;
 import io.herald.multijvm.faults.history.History;
@@ -18,6 +19,7 @@ import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collections;
@@ -36,7 +38,8 @@ import java.util.zip.GZIPOutputStream;
 /**
  * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
  * {@code batches}, {@code count} per batch, {@code size} in bytes, {@code key}, {@code defer} in
- * milliseconds or hours, {@code partition}, and the flags {@code poison} (the first message),
+ * milliseconds or hours, {@code at} in milliseconds from now, {@code partition}, and the flags
+ * {@code replace}, {@code poison} (the first message),
  * {@code once}, {@code pipelined} (all batches on one TCP connection), {@code low} priority, {@code
  * gzip} and {@code compressible}. {@code event} is the mode of a CloudEvent, and {@code oversized}
  * adds a line that the node must skip. An import that names a channel is only for that channel.
@@ -173,11 +176,15 @@ final class Publisher {
 
   private Batch compose(Step step, boolean isPoisoned) {
     int count = isBatch(step) ? step.number("count", 1) : 1;
-    long dueAt = delay(step) == 0 ? 0 : run.history.now() + delay(step);
+    long delay = delay(step) + step.millis("at");
+    long dueAt = delay == 0 ? 0 : run.history.now() + delay;
     TopicHistory topic = run.topic(step);
     Send send =
         run.history.invoke(numbers.getAndAdd(count), count, topic.name, dueAt, step.text("key"));
     send.audience = step.channel();
+    if (step.is("replace")) {
+      topic.cancellations.add(send, send.key);
+    }
     for (Message message : send.messages) {
       byte[] noise = new byte[Math.max(20, step.number("size", 0) / run.deployment.scale) * 3 / 4];
       if (!step.is("compressible")) {
@@ -246,6 +253,13 @@ final class Publisher {
     }
     if (step.is("once")) {
       options.add("once=m" + batch.first().number);
+    }
+    if (step.millis("at") != 0) {
+      long dueAt = batch.first().publish.dueAt;
+      options.add("at=" + (batch.first().number % 2 == 0 ? dueAt : Instant.ofEpochMilli(dueAt)));
+    }
+    if (step.is("replace")) {
+      options.add("replace=true");
     }
     if (step.is("low")) {
       options.add("header.priority=low");
@@ -359,17 +373,39 @@ final class Publisher {
         String reply = connection.reply().text();
         run.note("%s from %s -> %s".formatted(batch.step().verb(), batch.first(), reply));
         results.add(
-            reply.startsWith("OK ")
-                ? new Result(Outcome.OK, reply.split(" ", -1)[1])
-                : new Result(
-                    reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED,
-                    ""));
+            new Result(outcome(reply), reply.startsWith("OK ") ? reply.split(" ", -1)[1] : ""));
       }
     } catch (IOException broken) {
       run.note("the publish from %s -> %s".formatted(batches.get(0).first(), broken));
     }
     results.addAll(Collections.nCopies(batches.size() - results.size(), new Result(ifBroken, "")));
     return results;
+  }
+
+  private static Outcome outcome(String reply) {
+    if (reply.startsWith("OK")) {
+      return Outcome.OK;
+    }
+    return reply.contains("it is unknown whether") ? Outcome.UNKNOWN : Outcome.REJECTED;
+  }
+
+  /** Cancels a {@code key} as a stock client does. */
+  void cancel(Step step) {
+    TopicHistory topic = run.topic(step);
+    Call call = run.history.begin();
+    topic.cancellations.add(call, step.text("key"));
+    String line = "PUB %s key=%s cancel=true".formatted(topic.name, step.text("key"));
+    Outcome outcome = Outcome.UNKNOWN;
+    try (NsqConnection connection = run.node(step).connect()) {
+      connection.send(CommandBytes.withBody(line, new byte[0]));
+      String reply = connection.readTimeout(Run.STALL_LIMIT).reply().text();
+      run.note(line + " -> " + reply);
+      outcome = outcome(reply);
+    } catch (IOException broken) {
+      run.note(line + " -> " + broken);
+    }
+    run.end(call, outcome);
+    run.tally.count(step.verb(), outcome == Outcome.OK);
   }
 
   private byte[] command(Batch batch) {

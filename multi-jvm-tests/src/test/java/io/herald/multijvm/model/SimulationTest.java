@@ -24,6 +24,7 @@ class SimulationTest {
   private static final String CLUSTER_REGRESSIONS =
       "3:1=src/test/resources/model-cluster-regressions.txt";
   private static final String LATE_REQUESTS = "3:1=src/test/resources/model-late-requests.txt";
+  private static final String JOBS = "=src/test/resources/model-jobs.txt";
 
   /** What the fixed seeds must reach: stored events, and what they overlap with. */
   private static final List<String> SITUATIONS =
@@ -124,7 +125,11 @@ class SimulationTest {
             CLUSTER_REGRESSIONS,
             "1:100+16",
             "3:100",
-            "3:771000065");
+            "3:771000065",
+            "1:1" + JOBS,
+            "3:1" + JOBS,
+            "1:1000+16",
+            "3:1000+2");
 
     assertReached(output(simulator), SITUATIONS);
   }

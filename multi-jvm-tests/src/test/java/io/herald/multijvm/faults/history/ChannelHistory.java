@@ -34,6 +34,8 @@ public final class ChannelHistory {
   public final Settings settings;
   public final Register<Boolean> exists;
   public final Register<Boolean> isPaused;
+  public final Replays replays;
+  public final Outcomes outcomes;
 
   /** In the order of their arrival. */
   final List<Receipt> receipts = new ArrayList<>();
@@ -68,6 +70,8 @@ public final class ChannelHistory {
     this.settings = new Settings(history, true);
     this.exists = new Register<>(history, false);
     this.isPaused = new Register<>(history, false);
+    this.replays = new Replays(this);
+    this.outcomes = new Outcomes(this);
   }
 
   // Recording
@@ -229,10 +233,12 @@ public final class ChannelHistory {
         .sum();
   }
 
-  /** The messages that may be unfinished. */
+  /** The messages that may be unfinished, or have a replayed copy. */
   public List<Message> mayBeUnfinished() {
     long now = history.now();
-    return topic.messages.stream().filter(each -> mayBeUnfinished(each, now, now)).toList();
+    return topic.messages.stream()
+        .filter(each -> mayBeUnfinished(each, now, now) || replays.mayHaveCopied(each, now))
+        .toList();
   }
 
   boolean mayBeUnfinished(Message message, long from, long to) {
@@ -287,13 +293,40 @@ public final class ChannelHistory {
   boolean isOwed(Message message, Call stored, long from, long to) {
     return state(message, stored).is(true, from, to)
         && !topic.mayHaveRemoved(message, to)
-        && !settings.between("skip", stored.begin, to).contains("true")
-        && settings.isUnset("unwanted", stored.begin, to);
+        && !mayBeCanceled(message, to)
+        && !mayDiscardBySetting(stored.begin, to);
+  }
+
+  private boolean mayDiscardBySetting(long from, long to) {
+    return settings.between("skip", from, to).contains("true")
+        || !settings.isUnset("unwanted", from, to);
+  }
+
+  /** A cancellation by key spares a delivered message, unless the delivery is forgotten. */
+  private boolean mayBeCanceled(Message message, long at) {
+    if (!topic.cancellations.mayCover(message, at)) {
+      return false;
+    }
+    return receiptsOf(message).stream()
+        .filter(each -> each.receivedAt <= at && isUndisturbed(each.sentAfter(), at))
+        .allMatch(each -> topic.cancellations.mayCover(message, each.receivedAt));
+  }
+
+  /** Whether it has existed between two instants, and nothing may have discarded its messages. */
+  boolean keepsAll(long from, long to) {
+    return exists.is(true, from, to)
+        && !isInterrupted(from, to)
+        && !mayDiscardBySetting(from, to)
+        && !Call.anyOverlaps(topic.emptyings, from, to);
+  }
+
+  boolean isAudienceOf(Message message) {
+    return message.publish.audience.isEmpty() || message.publish.audience.equals(name);
   }
 
   private Register<Boolean> state(Message message, Call stored) {
     Register<Boolean> state = new Register<>(history, false);
-    if (!message.publish.audience.isEmpty() && !message.publish.audience.equals(name)) {
+    if (!isAudienceOf(message)) {
       return state;
     }
     if (exists.mayBe(true, stored.begin, stored.end())) {
@@ -333,13 +366,29 @@ public final class ChannelHistory {
             || (!settings.isUnset("max-attempts", since, at)
                 && (hasFailed
                     || Call.anyOverlaps(departures, since, at)
+                    || mayHaveTimeouts(since, at)
                     || history.isDisrupted(topic, since, at))));
+  }
+
+  /** Whether a redrive or a replay may have appended a message again by some time. */
+  public boolean mayBeCopied(Message message, long at) {
+    return mayBeDeadLetter(message, at) || replays.mayHaveCopied(message, at);
+  }
+
+  /** Whether its own timeouts may have applied, so that even a prompt answer may come too late. */
+  public boolean mayHaveTimeouts(long from, long to) {
+    return !settings.isUnset("msg-timeout", from, to)
+        || !settings.isUnset("max-msg-timeout", from, to);
+  }
+
+  boolean mayBeRewound(long from, long to) {
+    return Call.anyOverlaps(rewinds, from, to);
   }
 
   /** A paused topic no longer holds a message that it has discarded, so a rewind can replay it. */
   boolean mayReplayDiscarded(Message message, long at) {
     long since = message.publish.begin;
-    return Call.anyOverlaps(rewinds, since, at)
+    return mayBeRewound(since, at)
         && (Call.anyOverlaps(topic.emptyings, since, at) || topic.mayHaveRemoved(message, at));
   }
 
@@ -363,14 +412,23 @@ public final class ChannelHistory {
   boolean isOnlyConsumer(ConsumerSession session, long from, long to, Limits limits) {
     long since = from - limits.late().toMillis();
     for (ConsumerSession other : sessions) {
-      boolean mayLinger =
-          other.closedAt >= since - LOST_CONSUMER_MILLIS
-              && history.isUpset(other.closedAt, other.closedAt);
-      if (other != session && other.openedAt <= to && (other.closedAt >= since || mayLinger)) {
+      if (other != session && mayBeSubscribed(other, since, to)) {
         return false;
       }
     }
     return !Call.anyOverlaps(hiddenConsumers, since, to);
+  }
+
+  boolean mayHaveConsumer(long from, long to, Limits limits) {
+    long since = from - limits.late().toMillis();
+    return sessions.stream().anyMatch(each -> mayBeSubscribed(each, since, to));
+  }
+
+  private boolean mayBeSubscribed(ConsumerSession session, long from, long to) {
+    boolean mayLinger =
+        session.closedAt >= from - LOST_CONSUMER_MILLIS
+            && history.isUpset(session.closedAt, session.closedAt);
+    return session.openedAt <= to && (session.closedAt >= from || mayLinger);
   }
 
   @Override

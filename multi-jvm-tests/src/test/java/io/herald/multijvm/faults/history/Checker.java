@@ -66,6 +66,9 @@ public final class Checker {
         new Ordering(channel, limits, violations).check();
         new Timeliness(channel, limits, violations).checkWithheld();
         ReadyCounts.check(channel, limits, violations);
+        ChannelLimits.check(channel, limits, violations);
+        topic.cancellations.check(channel, limits, violations);
+        channel.replays.check(limits, violations);
       }
     }
   }

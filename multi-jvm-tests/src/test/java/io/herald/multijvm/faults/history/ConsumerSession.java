@@ -4,8 +4,11 @@ package io.herald.multijvm.faults.history;
 public final class ConsumerSession {
   final ChannelHistory channel;
 
-  /** How long a message may be in flight to this consumer. */
+  /** How long a message may be in flight to this consumer, unless a setting says otherwise. */
   final long timeoutMillis;
+
+  /** Whether it has asked for that timeout, so that only a maximum overrides it. */
+  public volatile boolean hasOwnTimeout = true;
 
   final int readyCount;
 

@@ -37,7 +37,8 @@ public final class PointRule {
               && topic.channels.stream()
                   .allMatch(each -> each.exists.is(false, message.publish.begin, point.end()))
               && topic.keepsForFirstChannel(message, point)
-              && !topic.mayHaveRemoved(message, point.end());
+              && !topic.mayHaveRemoved(message, point.end())
+              && !topic.cancellations.mayCover(message, point.end());
       check(!isOwed, "lacks %s, which waits for a channel: %s", message, message.publish);
     }
   }
@@ -59,7 +60,8 @@ public final class PointRule {
         check(!isFinished(channel, message), "has the finished %s on %s", message, channel);
       } else if (!deadLetters.contains(message.number) && isAcknowledged(message)) {
         check(
-            !channel.isOwed(message, point.begin, point.end()),
+            !channel.isOwed(message, point.begin, point.end())
+                || channel.topic.cancellations.mayCover(message, point.end()),
             "has neither %s on %s nor its dead letter: %s",
             message,
             channel,
@@ -79,7 +81,7 @@ public final class PointRule {
         && topic.history.restores.isEmpty()
         && channel.hasFinished(
             message, point.begin - (isFinal ? 0 : RECENT_MILLIS), point.end(), limits)
-        && !channel.mayBeDeadLetter(message, point.end());
+        && !channel.mayBeCopied(message, point.end());
   }
 
   /** Fails unless a condition holds; the text continues a sentence about the point. */

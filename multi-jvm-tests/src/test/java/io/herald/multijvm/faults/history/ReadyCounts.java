@@ -16,12 +16,11 @@ final class ReadyCounts {
     for (Receipt receipt : channel.receipts) {
       ConsumerSession session = receipt.session;
       long at = receipt.receivedAt;
-      long mayHaveTimedOut = at + limits.inexactMillis() - session.timeoutMillis;
       List<Receipt> inFlight = unanswered.computeIfAbsent(session, any -> new ArrayList<>());
       inFlight.removeIf(
           each ->
               each.releasedAt <= at
-                  || each.sentAfter() <= mayHaveTimedOut
+                  || each.timesOutAfter(each.sentAfter(), at) <= at + limits.inexactMillis()
                   || each.id == receipt.id);
       if (inFlight.size() >= session.readyCount) {
         inFlight.removeIf(each -> !isInFlight(channel, each, at));
@@ -35,7 +34,7 @@ final class ReadyCounts {
   }
 
   /** The reply to an earlier delivery may have applied to this one. */
-  private static boolean isInFlight(ChannelHistory channel, Receipt receipt, long at) {
+  static boolean isInFlight(ChannelHistory channel, Receipt receipt, long at) {
     return receipt.previous == null
         && receipt.isOriginal()
         && channel.isUndisturbed(receipt.sentAfter(), at)

@@ -87,7 +87,7 @@ public final class Receipt {
     return finishedAt != Long.MAX_VALUE;
   }
 
-  /** Whether it is not a redriven copy. */
+  /** Whether it is not a redriven or replayed copy. */
   boolean isOriginal() {
     return id == message.id;
   }
@@ -95,6 +95,25 @@ public final class Receipt {
   /** The earliest time at which it can have been sent, since its time in buffers is unknown. */
   long sentAfter() {
     return Math.max(session.openedAt, Math.max(message.publish.begin, message.publish.dueAt));
+  }
+
+  /**
+   * The earliest time at which it can time out.
+   *
+   * @param start when its timeout began at the earliest: when it was sent or touched
+   * @param until the end of the period whose settings may apply
+   */
+  long timesOutAfter(long start, long until) {
+    Settings settings = session.channel.settings;
+    long sent = sentAfter();
+    long timeout = session.timeoutMillis;
+    if (!session.hasOwnTimeout) {
+      Settings flags = session.channel.topic.history.nodeSettings;
+      long inherited = flags.shortest("msg-timeout", timeout, sent, until);
+      timeout = settings.shortest("msg-timeout", inherited, sent, until);
+    }
+    long cap = settings.shortest("max-msg-timeout", Integer.MAX_VALUE, sent, until);
+    return Math.min(start + timeout, sent + cap);
   }
 
   @Override

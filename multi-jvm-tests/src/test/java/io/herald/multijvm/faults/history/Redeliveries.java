@@ -88,6 +88,8 @@ final class Redeliveries {
       add(I3_SETTLED, "came again while in flight", before, again);
     } else if (isTooEarly(before, again) && !mayHaveCrossed(before, again)) {
       add(I6_TIMELY, "came again too early", before, again);
+    } else if (skipsRetryDelay(before, again)) {
+      add(I6_TIMELY, "came again before its retry delay", before, again);
     } else {
       checkAttempt(channel, before, again);
     }
@@ -112,6 +114,7 @@ final class Redeliveries {
   private void checkCopy(ChannelHistory channel, Receipt before, Receipt again) {
     if (before.state == State.FINISHED
         && channel.isUndisturbed(before.message.publish.begin, again.receivedAt)
+        && !channel.replays.mayHaveCopied(again.message, again.receivedAt)
         && isSettled(before, again)
         && !mayHaveCrossed(before, again)) {
       add(I3_SETTLED, "came again after FIN", before, again);
@@ -160,7 +163,7 @@ final class Redeliveries {
    */
   private boolean mayHaveCrossed(Receipt before, Receipt again) {
     long heardAt = heardAt(before);
-    long timeoutAt = before.sentAfter() + before.session.timeoutMillis;
+    long timeoutAt = before.timesOutAfter(before.sentAfter(), again.receivedAt);
     return isHandedOver(before, Math.min(heardAt, again.receivedAt))
         || (again.receivedAt < heardAt && again.receivedAt + limits.inexactMillis() >= timeoutAt);
   }
@@ -188,13 +191,28 @@ final class Redeliveries {
     return before.releasedAt == Long.MAX_VALUE
         && !isHandedOver(before, time)
         && before.session.closedAt > time
-        && time + limits.inexactMillis() < inFlightFrom + before.session.timeoutMillis;
+        && time + limits.inexactMillis() < before.timesOutAfter(inFlightFrom, time);
   }
 
   private boolean isTooEarly(Receipt before, Receipt again) {
+    long at = again.receivedAt;
     return before.state == State.REQUEUED
-        && again.receivedAt + limits.inexactMillis() < before.requeuedUntil
-        && before.session.brokenAt() > again.receivedAt;
+        && at + limits.inexactMillis() < RetryDelays.requeuedUntil(before, at)
+        && before.session.brokenAt() > at;
+  }
+
+  /** A delivery without a reply fails when it times out or its consumer leaves. */
+  private boolean skipsRetryDelay(Receipt before, Receipt again) {
+    long at = again.receivedAt;
+    if (before.releasedAt != Long.MAX_VALUE
+        || again.attempt <= before.attempt
+        || before.session.brokenAt() <= at
+        || before.previous != null // the reply to that delivery may have applied to this one
+        || isHandedOver(before, at)) {
+      return false;
+    }
+    long failedAt = Math.min(before.session.closedAt, before.timesOutAfter(before.sentAfter(), at));
+    return at + limits.inexactMillis() < failedAt + RetryDelays.shortest(before, at);
   }
 
   private long settleMillis() {

@@ -47,7 +47,7 @@ final class Retention {
         && history.restores.stream().noneMatch(each -> each.call().overlaps(0, at))
         && topic.channels.stream()
             .noneMatch(
-                each -> each.isInterrupted(publishedBy, at) || each.mayBeDeadLetter(message, at))
+                each -> each.isInterrupted(publishedBy, at) || each.mayBeCopied(message, at))
         && (hasExpired(message, finishedBy, at) || isFinished(message, finishedBy, at));
   }
 

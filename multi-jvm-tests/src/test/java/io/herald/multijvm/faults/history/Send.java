@@ -10,7 +10,7 @@ public final class Send extends Call {
   final TopicHistory topic;
 
   /** The earliest delivery time; 0 for immediate delivery. */
-  final long dueAt;
+  public final long dueAt;
 
   /** The key of its messages for every kind of ordering; empty if they have none. */
   public final String key;

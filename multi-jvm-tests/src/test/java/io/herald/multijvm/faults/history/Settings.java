@@ -55,6 +55,15 @@ public final class Settings {
     return possible.size() == 1 ? possible.iterator().next() : "";
   }
 
+  /** The shortest value that a duration may have had, in milliseconds; the fallback if unset. */
+  long shortest(String name, long fallback, long from, long to) {
+    long shortest = Long.MAX_VALUE;
+    for (String value : between(name, from, to)) {
+      shortest = Math.min(shortest, value.isEmpty() ? fallback : millis(value));
+    }
+    return shortest;
+  }
+
   public Set<String> since(String name, long time) {
     return between(name, time, history.now());
   }
@@ -71,6 +80,12 @@ public final class Settings {
   public static long millis(String duration) {
     long unit = duration.endsWith("h") ? 3_600_000 : 1000;
     return unit * Long.parseLong(duration.substring(0, duration.length() - 1));
+  }
+
+  /** Parses a rate such as {@code 5}, {@code 100/m} or {@code 60/h}. */
+  public static double perSecond(String rate) {
+    double count = Long.parseLong(rate.replaceFirst("/.*", ""));
+    return count / (rate.endsWith("/h") ? 3600 : rate.endsWith("/m") ? 60 : 1);
   }
 
   /** Parses a size in bytes or whole mebibytes, such as {@code 2MiB}. */

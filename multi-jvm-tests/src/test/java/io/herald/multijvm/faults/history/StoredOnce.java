@@ -16,7 +16,7 @@ final class StoredOnce {
     for (ChannelHistory channel : topic.channels) {
       for (Receipt receipt : channel.receipts) {
         Message message = receipt.message;
-        if (message.id == MessageId.NONE && !channel.mayBeDeadLetter(message, receipt.receivedAt)) {
+        if (message.id == MessageId.NONE && !channel.mayBeCopied(message, receipt.receivedAt)) {
           message.id = receipt.id;
         }
       }
@@ -37,7 +37,7 @@ final class StoredOnce {
     if (message.publish.isRejected()) {
       violations.add(I2_EXPECTED, "rejected, but came: " + receipt + "; " + message.publish);
     } else if (!receipt.isOriginal()) {
-      if (!message.isDoubtful && !channel.mayBeDeadLetter(message, at)) {
+      if (!message.isDoubtful && !channel.mayBeCopied(message, at)) {
         violations.add(
             I12_ATOMIC, "also stored as " + MessageId.toString(message.id) + ": " + receipt);
       }

@@ -33,6 +33,8 @@ public final class TopicHistory {
 
   public final List<ChannelHistory> channels = new CopyOnWriteArrayList<>();
 
+  public final Cancellations cancellations = new Cancellations();
+
   /** Expansions and deletions, after which a deduplication key may be unknown. */
   public final List<Call> reshapes = new CopyOnWriteArrayList<>();
 
@@ -45,7 +47,7 @@ public final class TopicHistory {
   /** Whether the archive has lost what may have been the only copy of a segment. */
   public volatile boolean mayHaveLostSegments;
 
-  /** Whether a redrive may have appended old messages again. */
+  /** Whether a redrive or a replay may have appended old messages again. */
   public volatile boolean mayHaveCopies;
 
   /** Whether a power cut or a recovery may undo FINs that were stored. */
@@ -174,7 +176,7 @@ public final class TopicHistory {
             && mayHaveDropped(message, "overflow-", at));
   }
 
-  private boolean mayHaveExpired(Message message, long at) {
+  boolean mayHaveExpired(Message message, long at) {
     Send send = message.publish;
     long age = at + CLOCK_ERROR_MILLIS - send.begin - send.delayMillis();
     for (String ttl : settings.between("ttl", send.begin, at)) {
@@ -201,8 +203,9 @@ public final class TopicHistory {
             .filter(each -> each.publish.overlaps(mayHaveCopies ? Long.MIN_VALUE : from, at))
             .mapToLong(each -> (long) each.bytes + OVERHEAD_BYTES)
             .sum();
+    long times = 1 + channels.stream().mapToLong(each -> each.replays.count()).sum();
     return settings.between(prefix + "limit-bytes", from, at).stream()
-        .anyMatch(limit -> !limit.isEmpty() && newer >= Settings.bytes(limit) / 4);
+        .anyMatch(limit -> !limit.isEmpty() && newer * times >= Settings.bytes(limit) / 4);
   }
 
   /** Whether a message's segment may have been evicted to the archive. */
