@@ -83,6 +83,10 @@ abstract class ClientSuite {
   class Browse extends BrowseScenario {}
 
   @Nested
+  @HeraldOnly("has no reminders or schedules")
+  class Jobs extends JobsScenario {}
+
+  @Nested
   @HeraldOnly("imports nothing")
   class Import extends ImportScenario {}
 }
