@@ -23,6 +23,7 @@ nav:
       - docs/guide/versions.md
   - Write applications:
       - docs/guide/go.md
+      - docs/guide/jobs.md
       - docs/guide/python.md
       - docs/guide/node.md
       - docs/guide/java-client.md
@@ -38,6 +39,7 @@ nav:
   - Control delivery:
       - docs/guide/order.md
       - docs/guide/delay.md
+      - docs/guide/schedules.md
       - docs/guide/dead-letters.md
       - docs/guide/replay.md
       - docs/guide/retention.md

@@ -37,7 +37,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ExamplesTest {
   private static final Path ROOT = Path.of("..");
   private static final Duration LIMIT = Duration.ofMinutes(3);
-  private static final Pattern CODE = Pattern.compile("(?s)```(?:go|js|python)\n(.*?)```");
+  private static final Pattern CODE = Pattern.compile("(?s)```(?:go|js|python|yaml)\n(.*?)```");
 
   /**
    * The tutorials run one after the other on this node, as they do for a reader who tries several.
@@ -65,9 +65,7 @@ class ExamplesTest {
       throws Exception {
     String tool = install.substring(0, install.indexOf(' '));
     assumeTrue(Programs.find(tool).isPresent(), tool + " is not installed");
-    for (Path file : files(language)) {
-      Files.copy(file, directory.resolve(file.getFileName()));
-    }
+    copy(language);
     if (language.equals("go")) {
       GoModule.download(directory);
     }
@@ -75,9 +73,7 @@ class ExamplesTest {
     variables.add("HERALD=" + launcher());
     succeed(test);
 
-    if (broker == null) {
-      broker = BrokerProcess.start(LaunchOptions.defaults());
-    }
+    startBroker();
     String topic = "orders-" + language;
     HttpProbe http = new HttpProbe(broker.http());
     // The first node is down, so every request has to fail over.
@@ -109,14 +105,86 @@ class ExamplesTest {
         stats -> stats.path("depth").asInt() + stats.path("in_flight_count").asInt() == 0);
   }
 
+  @Tag("long")
+  @Test
+  void theJobsTutorialWorks() throws Exception {
+    copy("jobs");
+    GoModule.download(directory);
+    succeed("go build -o jobs");
+    HttpProbe http = declareJobs();
+    variables.add("BROKER_TCP=" + text(broker.tcp()));
+    // The worker starts last, so that no reminder runs before it is replaced or canceled.
+    for (String command :
+        List.of(
+            "add 'welcome alice'",
+            "add 'call a broken webhook'",
+            "remind cart-1 1s 'ask alice'",
+            "remind cart-2 1s 'ask bob'",
+            "cancel cart-2",
+            "remind cart-1 2s 'ask alice again'")) {
+      succeed("./jobs " + command);
+    }
+    ChildProcess worker = start("./jobs work");
+    try {
+      worker.awaitLine(Pattern.compile("ask alice again"), LIMIT);
+      Await.until(
+          "the dead letter",
+          LIMIT,
+          () -> http.get("/channel/peek?topic=jobs&channel=workers&state=dead"),
+          response -> response.text().contains("call a broken webhook"));
+      succeed("./herald replay jobs workers --from=1h --contains=welcome");
+      succeed("./herald schedule run jobs nightly");
+      worker.awaitLine(Pattern.compile("build the report"), LIMIT);
+      worker.signalTerminate();
+      assertThat(worker.awaitEnd(LIMIT)).as(worker.logTail()).isZero();
+    } finally {
+      worker.kill9();
+    }
+    assertThat(worker.output().lines().filter(line -> line.startsWith("done: ")))
+        .map(line -> line.substring("done: ".length()))
+        .containsExactlyInAnyOrder(
+            "welcome alice", "ask alice again", "welcome alice", "build the report");
+    assertThat(worker.output()).contains("(attempt 3)").doesNotContain("(attempt 4)");
+  }
+
+  /** Unlike the rest of that tutorial, this needs no Go module proxy. */
+  @Tag("long")
+  @Test
+  void theJobsTutorialDeclaresItsQueue() throws Exception {
+    copy("jobs");
+    HttpProbe http = declareJobs();
+
+    assertThat(http.get("/channel/config?topic=jobs&channel=workers").text()).contains("100/m");
+    assertThat(http.get("/topic/schedule?topic=jobs").json().at("/schedules/0/body").asText())
+        .isEqualTo("build the report");
+  }
+
+  private HttpProbe declareJobs() throws Exception {
+    startBroker();
+    launcher();
+    variables.add("HERALD_SERVER=" + text(broker.http()));
+    succeed("./herald topic apply topics.yaml");
+    return new HttpProbe(broker.http());
+  }
+
+  private static void startBroker() throws Exception {
+    if (broker == null) {
+      broker = BrokerProcess.start(LaunchOptions.defaults());
+    }
+  }
+
+  private void copy(String example) throws IOException {
+    for (Path file : files(example)) {
+      Files.copy(file, directory.resolve(file.getFileName()));
+    }
+  }
+
   /** Only nsqjs can be installed everywhere; see {@link #theTutorialWorks} for Go. */
   @Tag("long")
   @Test
   void theSecurityGuideWorksWithNsqjs() throws Exception {
     assumeTrue(Programs.find("npm").isPresent(), "npm is not installed");
-    for (Path file : files("node")) {
-      Files.copy(file, directory.resolve(file.getFileName()));
-    }
+    copy("node");
     succeed("npm ci");
     String page = Files.readString(ROOT.resolve("docs/guide/security.md"));
     launcher();
@@ -145,7 +213,7 @@ class ExamplesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"go", "node", "python"})
+  @ValueSource(strings = {"go", "node", "python", "jobs"})
   void theTutorialQuotesItsExample(String language) throws IOException {
     StringBuilder source = new StringBuilder();
     for (Path file : files(language)) {
