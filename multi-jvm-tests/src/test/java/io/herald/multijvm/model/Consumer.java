@@ -34,8 +34,8 @@ import java.util.regex.Pattern;
 
 /**
  * A TCP consumer on a separate thread, which records every delivery. The options of its step are
- * {@code rdy}, {@code timeout} in milliseconds or 0 for that of the channel, a header {@code filter}, and its answers to {@code
- * poison} messages and to the {@code others}:
+ * {@code rdy}, {@code timeout} in milliseconds or 0 for that of the channel, a header {@code
+ * filter}, and its answers to {@code poison} messages and to the {@code others}:
  *
  * <pre>
  * FIN     the default          hold    no answer

@@ -22,8 +22,8 @@ import java.util.stream.Stream;
  * for a topic and {@code T/C} for a channel; {@code ;} separates consecutive steps, and {@code *}
  * stands for any of the script's templates.
  *
- * <p>In the simulation, the seeds 100 to 199, 300 to 399 and so on span months. From 1000 on,
- * the first half of every hundred seeds adds the {@link JobFeatures}.
+ * <p>In the simulation, the seeds 100 to 199, 300 to 399 and so on span months. From 1000 on, the
+ * first half of every hundred seeds adds the {@link JobFeatures}.
  */
 final class Generator {
   private static final int LINES = 30;

@@ -3,7 +3,6 @@ package io.herald.multijvm.model;
 import static io.herald.multijvm.model.Generator.FLOOD;
 import static io.herald.multijvm.model.Generator.KEY;
 import static io.herald.multijvm.model.Generator.POISON;
-import static io.herald.multijvm.model.Generator.SUB;
 import static io.herald.multijvm.model.Generator.feature;
 
 import io.herald.multijvm.model.Generator.Feature;

@@ -423,7 +423,8 @@ final class Operator {
           String state = shown.path("state").asText();
           topic.channels.stream()
               .filter(each -> each.name.equals(name))
-              .forEach(each -> each.outcomes.check(message, state, askedAt, run.deployment.limits()));
+              .forEach(
+                  each -> each.outcomes.check(message, state, askedAt, run.deployment.limits()));
           run.tally.count("traced as " + state, true);
         }
       }

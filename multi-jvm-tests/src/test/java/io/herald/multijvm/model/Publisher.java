@@ -39,10 +39,10 @@ import java.util.zip.GZIPOutputStream;
  * Runs the steps that publish. The verb is a TCP command or an HTTP path, and the options are
  * {@code batches}, {@code count} per batch, {@code size} in bytes, {@code key}, {@code defer} in
  * milliseconds or hours, {@code at} in milliseconds from now, {@code partition}, and the flags
- * {@code replace}, {@code poison} (the first message),
- * {@code once}, {@code pipelined} (all batches on one TCP connection), {@code low} priority, {@code
- * gzip} and {@code compressible}. {@code event} is the mode of a CloudEvent, and {@code oversized}
- * adds a line that the node must skip. An import that names a channel is only for that channel.
+ * {@code replace}, {@code poison} (the first message), {@code once}, {@code pipelined} (all batches
+ * on one TCP connection), {@code low} priority, {@code gzip} and {@code compressible}. {@code
+ * event} is the mode of a CloudEvent, and {@code oversized} adds a line that the node must skip. An
+ * import that names a channel is only for that channel.
  */
 final class Publisher {
   static final List<String> VERBS =

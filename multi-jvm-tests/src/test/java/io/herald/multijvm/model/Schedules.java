@@ -64,7 +64,8 @@ final class Schedules {
       occurrences.change(call, isSet);
     }
     String zone = step.options().getOrDefault("zone", "UTC");
-    String path = step.verb() + query + "&name=tick" + (isSet ? "&cron=*+*+*+*+*&zone=" + zone : "");
+    String path =
+        step.verb() + query + "&name=tick" + (isSet ? "&cron=*+*+*+*+*&zone=" + zone : "");
     Reply reply = run.post(run.node(step), path, isSet ? "tick" : "");
     run.end(call, reply.outcome());
     run.tally.count(step.verb(), reply.isOk());
@@ -88,7 +89,8 @@ final class Schedules {
         && !run.freezes.mayBeFrozen()
         && run.deployment.isPunctualSince(time - LATE_MILLIS_MAX)) {
       run.tally.count("punctual occurrence", true);
-      if (stored.get().stream().noneMatch(it -> it.scheduledAt() == time && it.storedAt() < askedAt)) {
+      if (stored.get().stream()
+          .noneMatch(it -> it.scheduledAt() == time && it.storedAt() < askedAt)) {
         throw new Finding(Invariant.I6_TIMELY, "the occurrence at " + time + " is late: " + stored);
       }
     }

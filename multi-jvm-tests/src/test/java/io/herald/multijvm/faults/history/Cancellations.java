@@ -60,7 +60,8 @@ public final class Cancellations {
   private static boolean isBeforeDelivery(Call call, Receipt receipt, Limits limits) {
     Send send = receipt.message.publish;
     long dueAt = Math.max(send.begin, send.dueAt - limits.inexactMillis());
-    return dueAt > call.end() || !receipt.session.channel.mayHaveConsumer(dueAt, call.end(), limits);
+    return dueAt > call.end()
+        || !receipt.session.channel.mayHaveConsumer(dueAt, call.end(), limits);
   }
 
   private static boolean mayBeUndone(Call call, Receipt receipt) {

@@ -46,8 +46,7 @@ final class Retention {
         && !topic.mayHaveLostSegments
         && history.restores.stream().noneMatch(each -> each.call().overlaps(0, at))
         && topic.channels.stream()
-            .noneMatch(
-                each -> each.isInterrupted(publishedBy, at) || each.mayBeCopied(message, at))
+            .noneMatch(each -> each.isInterrupted(publishedBy, at) || each.mayBeCopied(message, at))
         && (hasExpired(message, finishedBy, at) || isFinished(message, finishedBy, at));
   }
 
