@@ -20,6 +20,7 @@ class DeclarationBodyFuzzTest extends FuzzTarget {
         {"partitions":4,"ordered":true,"retention_age":"1h30m","channels":{"b":null,\
         "a":{"max-attempts":3,"order-by":"json:a[0]","dead-letter-topic":"d"}}}""",
         "{\"archive\":false,\"ttl\":null,\"channels\":[\"a#ephemeral\",1.10]}",
+        "{\"channels\":{\"a\":{\"rate-limit\":\"100/M\",\"retry-delay\":\"1.5s\"}}}",
         "{\"channels\":\"a, b\"}");
   }
 
