@@ -84,18 +84,16 @@ public record ChannelSettings(
                   + " for more.");
 
   static final Setting<Duration> MSG_TIMEOUT =
-      Setting.of("msg-timeout", ValueType.DURATION, Duration.ZERO)
-          .within(Duration.ZERO, YEAR)
+      timeout("msg-timeout")
           .describedAs(
               "How long a consumer has to finish or touch a message, unless it sets its own"
                   + " timeout; 0 = the node's --msg-timeout.");
 
   static final Setting<Duration> MAX_MSG_TIMEOUT =
-      Setting.of("max-msg-timeout", ValueType.DURATION, Duration.ZERO)
-          .within(Duration.ZERO, YEAR)
+      timeout("max-msg-timeout")
           .describedAs(
               "The longest time that a delivery may take, including touches; 0 = the node's"
-                  + " --max-msg-timeout, or the channel's msg-timeout if that is longer.");
+                  + " --max-msg-timeout, or twice the channel's msg-timeout if that is longer.");
 
   static final Setting<Integer> MAX_IN_FLIGHT =
       Setting.of("max-in-flight", ValueType.COUNT, 0)
@@ -178,6 +176,14 @@ public record ChannelSettings(
           .toList();
 
   public static final ChannelSettings DEFAULTS = of(Map.of());
+
+  /** As for clients, the minimum is a second. A typo such as 1ms would cause endless timeouts. */
+  private static Setting<Duration> timeout(String name) {
+    return Setting.of(name, ValueType.DURATION, Duration.ZERO)
+        .matching(
+            time -> time.isZero() || (time.toSeconds() >= 1 && time.compareTo(YEAR) <= 0),
+            "0, or a duration from 1s to 365d, such as 90s or 2h");
+  }
 
   /** Parses values that {@link RuntimeSettings#checkGiven} has validated. */
   public static ChannelSettings of(Map<String, String> values) {

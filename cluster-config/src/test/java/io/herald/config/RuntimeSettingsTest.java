@@ -79,6 +79,16 @@ class RuntimeSettingsTest {
   }
 
   @Test
+  void aTimeoutIsAtLeastASecond() {
+    assertThat(RuntimeSettings.CHANNEL.checkGiven("msg-timeout", "1s")).isEqualTo("1s");
+    assertThat(RuntimeSettings.CHANNEL.checkGiven("msg-timeout", "0")).isEqualTo("0s");
+    for (String invalid : new String[] {"999ms", "-1s", "366d"}) {
+      assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("max-msg-timeout", invalid))
+          .hasMessageContaining("from 1s to 365d");
+    }
+  }
+
+  @Test
   void aValueAboveItsCapIsAConflict() {
     assertThat(ChannelSettings.of(Map.of("retry-delay", "2h")).conflict().orElseThrow())
         .contains("retry-delay (2h", "max-retry-delay (1h");

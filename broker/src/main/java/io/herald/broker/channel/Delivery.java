@@ -11,6 +11,7 @@ import io.herald.broker.api.Subscriber;
 import io.herald.broker.channel.OldestMessage.PublishTimes;
 import io.herald.broker.channel.Outboxes.Outbox;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Isolation;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.Redelivery;
 import io.herald.broker.request.FailMessages;
@@ -455,7 +456,7 @@ final class Delivery {
     outboxes.send();
     if (rate.isBorrowing()) {
       boolean isOpen = ledger.consumerCount() > 0 && !ledger.isPaused() && !isSuspended;
-      rate.borrow(isOpen && (ledger.readyCount() > 0 || isAnyDeliverable()), now);
+      rate.borrow(isOpen && needsTokens(), now);
     }
     confirmReadyCounts();
   }
@@ -549,6 +550,13 @@ final class Delivery {
     boolean moreWaits =
         !ledger.isPaused() && !isSuspended && !isRateLimited() && isAnyDeliverable();
     outboxes.confirmReadyCounts(moreWaits, this::waitsFor);
+  }
+
+  /** Messages that match no consumer's filter must not take tokens from other partitions. */
+  private boolean needsTokens() {
+    return ledger.isolation().reservation() != Isolation.NONE
+        || (isAnyDeliverable()
+            && (!filters.isAny() || consumers().stream().anyMatch(each -> waitsFor(each.id()))));
   }
 
   private boolean isRateLimited() {

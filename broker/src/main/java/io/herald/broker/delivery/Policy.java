@@ -62,10 +62,10 @@ public record Policy(
     return maxMsgTimeoutMillis > 0 ? Math.min(givenMillis, maxMsgTimeoutMillis) : givenMillis;
   }
 
-  /** The longest time that touches can keep a message in flight. */
+  /** The longest time in flight. Unless it is set, it leaves room for touches. */
   long timeoutMillisMax(Limits node) {
     return maxMsgTimeoutMillis > 0
         ? maxMsgTimeoutMillis
-        : Math.max(node.maxMsgTimeoutMillis(), msgTimeoutMillis);
+        : Math.max(node.maxMsgTimeoutMillis(), 2 * msgTimeoutMillis);
   }
 }

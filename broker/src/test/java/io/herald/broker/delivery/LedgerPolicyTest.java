@@ -55,7 +55,7 @@ class LedgerPolicyTest extends LedgerFixture {
     configure("msg-timeout=2h");
     assertThat(ledger.applyTimeout(1, TIMEOUT, false)).isEqualTo(2 * HOUR);
     assertThat(ledger.applyTimeout(1, 5000, true)).isEqualTo(5000);
-    assertThat(ledger.applyTimeout(1, 3 * HOUR, true)).isEqualTo(2 * HOUR);
+    assertThat(ledger.applyTimeout(1, 5 * HOUR, true)).isEqualTo(4 * HOUR);
     configure("max-msg-timeout=10s");
     assertThat(ledger.applyTimeout(1, TIMEOUT, false)).isEqualTo(10_000);
     assertThat(ledger.applyTimeout(1, TIMEOUT, true)).isEqualTo(10_000);
