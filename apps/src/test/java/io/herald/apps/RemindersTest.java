@@ -111,6 +111,18 @@ class RemindersTest {
   }
 
   @Test
+  void aCancellationNeedsItsTopicButNoBody() throws Exception {
+    create("e");
+    node.restart();
+    send("PUB e key=k cancel=true\n".getBytes(UTF_8));
+    try (NsqConnection client = node.connection()) {
+      client.send(pub("misspelled key=k cancel=true", ""));
+      assertThat(client.reply().text()).startsWith("E_TOPIC_NOT_EXIST");
+    }
+    node.get(404, "/message/search?topic=misspelled");
+  }
+
+  @Test
   void expandingKeepsKeysInPlaceOnlyWhileMessagesAreDeferred() throws Exception {
     String expand = "/topic/partition/expand?topic=c&partition_num=";
     create("c", "work");

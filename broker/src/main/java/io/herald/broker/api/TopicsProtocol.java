@@ -21,9 +21,13 @@ public final class TopicsProtocol {
 
   public interface Command {}
 
-  /** Opens a topic for publishing, creating it if necessary. */
-  public record Open(TopicName topic, ActorRef<ConnectionMessage.Message> replyTo)
-      implements Command {}
+  /** Opens a topic for publishing, and creates it if it is missing and {@code creates} is set. */
+  public record Open(TopicName topic, boolean creates, ActorRef<ConnectionMessage.Message> replyTo)
+      implements Command {
+    public Open(TopicName topic, ActorRef<ConnectionMessage.Message> replyTo) {
+      this(topic, true, replyTo);
+    }
+  }
 
   /**
    * Publishes for a caller without an NSQ connection; creates the topic if necessary.

@@ -162,13 +162,11 @@ final class Publishing {
       return true;
     }
     send(); // send earlier publishes first, or this rejection would fail them too
-    Ticket rejected = new Ticket(command.topic());
-    rejected.failed(
-        problem
-            .map(why -> new BrokerException(BrokerException.Reason.INVALID, "at: " + why))
-            .orElse(BrokerException.needs(DataFormat.V8)));
-    sender.failNext();
-    outbound.publish(rejected, problem.isPresent() ? ErrorCode.E_BAD_OPTION : command.failure());
+    if (problem.isPresent()) {
+      reject(command, ErrorCode.E_BAD_OPTION, Reason.INVALID, "at: " + problem.get());
+    } else {
+      reject(command, Reason.UNAVAILABLE, BrokerException.needs(DataFormat.V8).getMessage());
+    }
     return false;
   }
 
@@ -271,7 +269,7 @@ final class Publishing {
     } else if (sender.isResending(destination)) {
       return waitFor(WaitsFor.ANSWERS);
     } else if (topic == null) {
-      sender.open(name);
+      sender.open(name, !options.cancels()); // a cancellation with a misspelled topic must fail
       return waitFor(WaitsFor.TOPIC);
     }
     PartitionRef partition = topic.partition(index, connection);
@@ -462,17 +460,25 @@ final class Publishing {
   }
 
   private void rejectBlocked(String reason) {
-    reject(blocked, Reason.UNAVAILABLE, reason);
+    if (blocked.options().cancels() && reason.equals(BrokerException.noTopic().getMessage())) {
+      reject(blocked, ErrorCode.E_TOPIC_NOT_EXIST, Reason.NOT_FOUND, reason);
+    } else {
+      reject(blocked, Reason.UNAVAILABLE, reason);
+    }
     blocked = null;
     ticksWaited = 0;
     throttle.release();
   }
 
   private void reject(Publish command, Reason reason, String why) {
+    reject(command, command.failure(), reason, why);
+  }
+
+  private void reject(Publish command, ErrorCode code, Reason reason, String why) {
     Ticket rejected = new Ticket(command.topic());
     rejected.failed(reason, why);
     sender.failNext();
-    outbound.publish(rejected, command.failure());
+    outbound.publish(rejected, code);
   }
 
   private void unblock(TopicName topic) {

@@ -274,7 +274,7 @@ public final class AppendSender {
 
   private void reopen(Route route) {
     enter(route, RouteState.REOPENING);
-    open(route.destination.topic());
+    open(route.destination.topic(), true);
   }
 
   /**
@@ -331,9 +331,9 @@ public final class AppendSender {
     }
   }
 
-  /** Asks for a topic to be opened, and to be created if it does not exist. */
-  public void open(TopicName topic) {
-    topics.tell(new TopicsProtocol.Open(topic, self));
+  /** Asks for a topic to be opened, and optionally to be created if it does not exist. */
+  public void open(TopicName topic, boolean creates) {
+    topics.tell(new TopicsProtocol.Open(topic, creates, self));
   }
 
   /** Resends the appends that were waiting for this topic. */

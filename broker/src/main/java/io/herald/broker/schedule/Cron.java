@@ -82,9 +82,17 @@ public final class Cron {
           invalid instanceof IllegalArgumentException
               ? Printable.of(String.valueOf(invalid.getMessage()), SHOWN_MAX)
               : "a field is malformed";
-      throw new IllegalArgumentException(
-          "cron: " + why.replaceFirst("^Failed to parse cron expression. ", ""), invalid);
+      throw new IllegalArgumentException("cron: " + reworded(why), invalid);
     }
+  }
+
+  private static String reworded(String ofLibrary) {
+    return ofLibrary
+        .replaceFirst("^Failed to parse cron expression. ", "")
+        .replaceFirst(
+            "^Invalid range! \\[(\\d+),(\\d+)]$",
+            "the range $1-$2 must ascend; write two ranges instead, such as 22-23,0-2")
+        .replaceFirst("^Period (\\d+) not in range.*", "the step /$1 does not fit its field");
   }
 
   private static ZoneId zone(String id) {

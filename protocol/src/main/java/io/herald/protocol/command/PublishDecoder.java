@@ -52,6 +52,8 @@ final class PublishDecoder {
   private final MpubScan mpubScan = new MpubScan();
   private Unfinished unfinished;
   private AwaitedBody awaited; // null if there is none
+  private boolean mayHaveIgnoredBody; // nothing has followed the line of a cancellation yet
+  private int ignoredBytes; // the rest of that body
   private TopicName lastTopic; // null before the first
   private boolean isAtLastTopic; // whether the current command publishes to it
   private byte[] lastPubLine; // a PUB of lastTopic without options, LF included
@@ -74,6 +76,9 @@ final class PublishDecoder {
   /** Whether the input starts with a publish that was incomplete before, and still is. */
   boolean awaitsBody() throws ProtocolException {
     unfinished = null;
+    if ((mayHaveIgnoredBody || ignoredBytes > 0) && !skipIgnoredBody()) {
+      return true;
+    }
     if (awaited != null
         && hasBody(awaited.word(), input.at() + awaited.lineBytes(), awaited.sharedBytes())) {
       awaited = null;
@@ -81,9 +86,33 @@ final class PublishDecoder {
     return awaited != null;
   }
 
+  /** Drops what has arrived of a cancellation's body, and returns whether that was all of it. */
+  private boolean skipIgnoredBody() throws ProtocolException {
+    if (mayHaveIgnoredBody) {
+      // A command begins with a letter, which as the first byte of a size would mean a gigabyte.
+      boolean isCommand = input.has(input.at(), 1) && input.array()[input.at()] >= 'A';
+      if (!isCommand && !input.has(input.at(), 4)) {
+        return false;
+      }
+      mayHaveIgnoredBody = false;
+      ignoredBytes = isCommand ? 0 : input.int32(input.at());
+      if (ignoredBytes < 0 || ignoredBytes > limits.messageBytesMax()) {
+        throw new ProtocolException(
+            ErrorCode.E_BAD_MESSAGE, "PUB invalid message body size " + ignoredBytes);
+      }
+      input.consumeTo(input.at() + (isCommand ? 0 : 4));
+    }
+    int arrived = Math.min(ignoredBytes, input.end() - input.at());
+    input.consumeTo(input.at() + arrived);
+    ignoredBytes -= arrived;
+    return ignoredBytes == 0;
+  }
+
   /** Forgets the incomplete publish, because its bytes have been removed from the input. */
   void reset() {
     awaited = null;
+    mayHaveIgnoredBody = false;
+    ignoredBytes = 0;
     mpubScan.reset();
   }
 
@@ -133,18 +162,10 @@ final class PublishDecoder {
     }
   }
 
-  /** Skips the body, which clients must send with every PUB. Unlike a message, it may be empty. */
-  private Publish cancellation(TopicName topic, PublishOptions options, int bodyAt)
-      throws ProtocolException {
-    if (!input.has(bodyAt, 4)) {
-      return null;
-    }
-    int size = input.int32(bodyAt);
-    if (size != 0 && !hasMessage(Word.PUB, bodyAt)) {
-      awaited = new AwaitedBody(Word.PUB, bodyAt - input.at(), 0);
-      return null;
-    }
-    input.consumeTo(bodyAt + 4 + size);
+  /** Ends with its line, because go-nsq sends not even a size if the body is nil. */
+  private Publish cancellation(TopicName topic, PublishOptions options, int bodyAt) {
+    input.consumeTo(bodyAt);
+    mayHaveIgnoredBody = true;
     return new Publish(
         Kind.PUB,
         topic,
@@ -228,9 +249,11 @@ final class PublishDecoder {
         hasOption = true;
       } else if (!hasOption || line.length(token) > 0) {
         if (hasOption && (firstBare > 0 || line.number(token) < 0)) {
+          String bare = printable(line.text(token));
+          boolean isFlag = bare.equals("replace") || bare.equals("cancel");
+          String fix = isFlag ? bare + "=true" : "a space as %20";
           throw new ProtocolException(
-              ErrorCode.E_BAD_OPTION,
-              word + " " + printable(line.text(token)) + ": not an option; write a space as %20");
+              ErrorCode.E_BAD_OPTION, word + " " + bare + ": not an option; write " + fix);
         }
         firstBare = firstBare > 0 ? firstBare : token;
       }

@@ -54,6 +54,9 @@ public final class PublishParameters {
   /** Unix times in seconds from 2017 to 2286. As milliseconds, they would all mean "now". */
   private static final Pattern UNIX_SECONDS = Pattern.compile("(1[5-9]|[2-9]\\d)\\d{8}");
 
+  /** So would a date without separators, such as 20270301 or 202703010900. */
+  private static final Pattern COMPACT_DATE = Pattern.compile("20\\d\\d[01]\\d[0-3]\\d(\\d{4})?");
+
   private static final Pattern UNIX_MILLIS = Pattern.compile("\\d{1,18}");
 
   /** nsqd's parameters of /pub and /mpub. TCP has commands for them: DPUB and MPUB. */
@@ -222,7 +225,7 @@ public final class PublishParameters {
   public static long atMillis(String value) {
     if (UNIX_SECONDS.matcher(value).matches()) {
       throw new IllegalArgumentException("must be in milliseconds, but looks like seconds");
-    } else if (UNIX_MILLIS.matcher(value).matches()) {
+    } else if (UNIX_MILLIS.matcher(value).matches() && !COMPACT_DATE.matcher(value).matches()) {
       return Math.max(1, Long.parseLong(value));
     }
     try {

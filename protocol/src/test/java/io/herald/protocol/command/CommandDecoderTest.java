@@ -285,6 +285,8 @@ class CommandDecoderTest {
         "PUB t at=1800000000 | E_BAD_OPTION PUB at: must be in milliseconds, but looks like seconds",
         "PUB t at=2027-01-15T08:00:00 | E_BAD_OPTION PUB at: must be a time such as",
         "PUB t at=%2B999999999-01-01T00:00:00Z | E_BAD_OPTION PUB at: must be a time such as",
+        "PUB t at=202703010900 | E_BAD_OPTION PUB at: must be a time such as",
+        "PUB t key=k replace | E_BAD_OPTION PUB replace: not an option; write replace=true",
         "PUB t at=1 at=2 | E_BAD_OPTION PUB at: has two different values",
         "DPUB t at=1 0 | E_BAD_OPTION DPUB at: cannot be combined with a delay",
         "PUB t replace=true | E_BAD_OPTION PUB replace: needs a key",
@@ -305,13 +307,15 @@ class CommandDecoderTest {
     String line = "PUB t key=k cancel=true";
     List<String> seen = new ArrayList<>();
     CommandDecoder decoder = new CommandDecoder(Decoding.SMALL);
-    for (byte[] command : List.of(raw(line, 0), raw(line, 4, "NOP\n"), raw("PUB t", 1, "x"))) {
+    for (byte[] command : List.of(raw(line, 0), raw(line, 4, "NOP\n"), raw(line), raw("PUB t", 1, "x"), raw(line))) {
       for (byte each : command) {
         decoder.feed(new byte[] {each}, 0, 1);
         Decoding.drain(decoder, CONNECTED, seen);
       }
     }
-    assertThat(seen).containsExactly("cancel t key=k []", "cancel t key=k []", "PUB t x");
+    String cancel = "cancel t key=k []";
+    assertThat(seen).containsExactly(cancel, cancel, cancel, "PUB t x", cancel);
+    assertThat(decoded(CONNECTED, raw(line, 51))).last().asString().startsWith("E_BAD_MESSAGE");
   }
 
   @Test
