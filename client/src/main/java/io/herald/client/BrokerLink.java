@@ -43,7 +43,10 @@ final class BrokerLink extends Link implements Connection.Handler {
 
   /** Not the fault of the messages, but retries would delay the commands that can succeed. */
   private static final Set<String> PER_COMMAND_ERRORS =
-      Set.of(ErrorCode.E_UNAUTHORIZED.name(), ErrorCode.E_BAD_OPTION.name(), ErrorCode.E_TOPIC_NOT_EXIST.name());
+      Set.of(
+          ErrorCode.E_UNAUTHORIZED.name(),
+          ErrorCode.E_BAD_OPTION.name(),
+          ErrorCode.E_TOPIC_NOT_EXIST.name());
 
   /** Errors that may be caused by a single message in a batch. */
   private static final Set<String> PER_MESSAGE_ERRORS =

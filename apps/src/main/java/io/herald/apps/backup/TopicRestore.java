@@ -84,6 +84,7 @@ final class TopicRestore {
   private long bytes;
   private long largestBody;
   private long missing;
+  private boolean hasReminders;
   private long ownLetters; // in a dead-letter topic
 
   private long bufferedBytes;
@@ -268,6 +269,7 @@ final class TopicRestore {
 
   private void count(Message message, Optional<DeadLetter> letter) {
     ownLetters += letter.isPresent() ? 1 : 0;
+    hasReminders |= message.dueMillis() > 0 && !message.key().isEmpty();
     messages++;
     bytes += message.storedBytes();
     largestBody = Math.max(largestBody, message.body().length);
@@ -303,6 +305,11 @@ final class TopicRestore {
       new TopicMerge(target, name, topic.state(), err).prepare(found.get(), stored);
     } else if (stored.restored() == messages - ownLetters && !target.areLimitsSuspended(name)) {
       return; // an operator may have unpaused the topic since
+    }
+    if (found.isPresent() && hasReminders) {
+      err.println(
+          "warning: the restored reminders are delivered even if their keys were canceled or"
+              + " replaced since the deletion; repeat those requests after this command");
     }
     if (stored.earlier().isEmpty()) { // otherwise they are complete, and may have been redriven
       restoreDeadLetters();

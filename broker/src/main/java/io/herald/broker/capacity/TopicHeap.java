@@ -283,6 +283,7 @@ public final class TopicHeap {
   }
 
   private void countAll() {
+    schedules.keySet().retainAll(stats.topics().keySet()); // the others have moved to other nodes
     Set<TopicName> topics = new HashSet<>(counted.keySet());
     topics.addAll(stats.topics().keySet());
     topics.addAll(loading.keySet());

@@ -15,7 +15,6 @@ import java.time.temporal.ChronoUnit;
 import java.time.zone.ZoneOffsetTransition;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
@@ -50,9 +49,11 @@ public final class Cron {
           "@yearly", "0 0 1 1 *");
 
   private final ExecutionTime localTimes;
+  private final boolean isEveryHour;
   private final ZoneId zone;
 
-  private Cron(ExecutionTime localTimes, ZoneId zone) {
+  private Cron(ExecutionTime localTimes, boolean isEveryHour, ZoneId zone) {
+    this.isEveryHour = isEveryHour;
     this.localTimes = localTimes;
     this.zone = zone;
   }
@@ -63,11 +64,12 @@ public final class Cron {
    * @throws IllegalArgumentException with a text that starts with the name of the invalid one
    */
   public static Cron of(String expression, String zone) {
-    return new Cron(parse(expression), zone(zone));
+    String fields = NICKNAMES.getOrDefault(expression.toLowerCase(Locale.ROOT), expression);
+    ExecutionTime localTimes = parse(fields);
+    return new Cron(localTimes, fields.split(" ", -1)[1].equals("*"), zone(zone));
   }
 
-  private static ExecutionTime parse(String expression) {
-    String fields = NICKNAMES.getOrDefault(expression.toLowerCase(Locale.ROOT), expression);
+  private static ExecutionTime parse(String fields) {
     if (fields.length() > LENGTH_MAX) {
       throw new IllegalArgumentException("cron: must have at most " + LENGTH_MAX + " characters");
     } else if (fields.split(" ", -1).length != FIELDS || fields.contains("|")) {
@@ -112,19 +114,44 @@ public final class Cron {
 
   /** The first occurrence after a time, or {@link #NEVER}. The library searches 100 years. */
   public long next(long afterMillis) {
-    LocalDateTime local = LocalDateTime.ofInstant(Instant.ofEpochMilli(afterMillis), zone);
-    ZonedDateTime from = local.truncatedTo(ChronoUnit.MINUTES).atZone(ZoneOffset.UTC);
-    while (true) {
-      Optional<ZonedDateTime> match = localTimes.nextExecution(from);
-      if (match.isEmpty() || !match.get().isAfter(from)) {
-        return NEVER;
-      }
-      from = match.get();
-      long millis = millisOf(from.toLocalDateTime());
+    Instant after = Instant.ofEpochMilli(afterMillis);
+    LocalDateTime local = LocalDateTime.ofInstant(after, zone).truncatedTo(ChronoUnit.MINUTES);
+    if (isEveryHour) {
+      return nextInBothPasses(after, local);
+    }
+    for (local = matchAfter(local); local != null; local = matchAfter(local)) {
+      long millis = millisOf(local);
       if (millis > afterMillis) { // false only while the clock repeats these local times
         return millis;
       }
     }
+    return NEVER;
+  }
+
+  /** As in Unix cron, a schedule for every hour does not pause while an hour is repeated. */
+  private long nextInBothPasses(Instant after, LocalDateTime local) {
+    Instant since = after; // the offset is constant from here to the next change
+    for (LocalDateTime match = matchAfter(local); match != null; ) {
+      Instant time = match.toInstant(zone.getRules().getOffset(since));
+      ZoneOffsetTransition change = zone.getRules().nextTransition(since);
+      if (change == null || time.isBefore(change.getInstant())) {
+        return time.toEpochMilli();
+      } else if (change.isGap() && match.isBefore(change.getDateTimeAfter())) {
+        return change.getInstant().toEpochMilli();
+      }
+      since = change.getInstant();
+      match = matchAfter(change.getDateTimeAfter().minusMinutes(1));
+    }
+    return NEVER;
+  }
+
+  /** The next local time that matches the expression, or null. */
+  private LocalDateTime matchAfter(LocalDateTime local) {
+    return localTimes
+        .nextExecution(local.atZone(ZoneOffset.UTC))
+        .map(ZonedDateTime::toLocalDateTime)
+        .filter(local::isBefore)
+        .orElse(null);
   }
 
   /** A skipped time is at the end of its gap, and a repeated one is in its first pass. */

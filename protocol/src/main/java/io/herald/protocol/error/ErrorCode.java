@@ -33,7 +33,10 @@ public enum ErrorCode {
   E_MPUB_FAILED,
   /** DPUB failed. */
   E_DPUB_FAILED,
-  /** The partition that the command names (Youzan's NSQ), or the topic of a cancellation, does not exist. */
+  /**
+   * The partition that the command names (Youzan's NSQ), or the topic of a cancellation, does not
+   * exist.
+   */
   E_TOPIC_NOT_EXIST,
   /**
    * A publish to a numbered partition failed (Youzan's NSQ). Unlike {@link #E_PUB_FAILED}, it makes

@@ -307,7 +307,8 @@ class CommandDecoderTest {
     String line = "PUB t key=k cancel=true";
     List<String> seen = new ArrayList<>();
     CommandDecoder decoder = new CommandDecoder(Decoding.SMALL);
-    for (byte[] command : List.of(raw(line, 0), raw(line, 4, "NOP\n"), raw(line), raw("PUB t", 1, "x"), raw(line))) {
+    for (byte[] command :
+        List.of(raw(line, 0), raw(line, 4, "NOP\n"), raw(line), raw("PUB t", 1, "x"), raw(line))) {
       for (byte each : command) {
         decoder.feed(new byte[] {each}, 0, 1);
         Decoding.drain(decoder, CONNECTED, seen);
