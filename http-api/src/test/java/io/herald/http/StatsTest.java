@@ -214,7 +214,7 @@ Producers:
     ChannelStats channel = channel();
     for (int i = 0; i < 1000; i++) {
       ClientStats client = client("10.0.0.1:" + i);
-      channel.add(i, 0, client);
+      channel.add(i, 0, client, false);
       client.published(new TopicName("t2"), 1);
       node.broker
           .stats()
@@ -269,7 +269,7 @@ Producers:
     consumer.partition(0).set(READY, 5);
     consumer.partition(0).set(IN_FLIGHT, 1);
     consumer.partition(0).set(MESSAGES, 1);
-    channel.add(1, 0, consumer);
+    channel.add(1, 0, consumer, false);
     node.broker
         .stats()
         .add(new ClientConnection(1, ClientConnection.Protocol.TCP, consumer, () -> {}));

@@ -1,5 +1,7 @@
 package io.herald.broker.stats;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.BrokerSettings;
 import io.herald.config.OrderBy;
@@ -8,6 +10,7 @@ import io.herald.protocol.name.ChannelName;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -44,12 +47,12 @@ public final class ChannelStats extends PartitionedCounts {
       new LatencyWindow(DELAY_QUANTILES, Duration.ofMinutes(10), 2);
 
   /** A consumer and the partitions that it consumes from. */
-  private record Client(ClientStats stats, Set<Integer> partitions) {
+  private record Client(ClientStats stats, boolean isPolled, Set<Integer> partitions) {
 
     Client with(int partition) {
       Set<Integer> more = new TreeSet<>(partitions);
       more.add(partition);
-      return new Client(stats, more);
+      return new Client(stats, isPolled, more);
     }
 
     /** Returns a copy without the partition, or null if it was the client's last one. */
@@ -57,7 +60,7 @@ public final class ChannelStats extends PartitionedCounts {
       Set<Integer> fewer = new TreeSet<>(partitions);
       fewer.remove(partition);
       stats.left(partition);
-      return fewer.isEmpty() ? null : new Client(stats, fewer);
+      return fewer.isEmpty() ? null : new Client(stats, isPolled, fewer);
     }
   }
 
@@ -162,25 +165,38 @@ public final class ChannelStats extends PartitionedCounts {
   }
 
   public int clientCount() {
-    return clients.size();
+    Set<ClientIdentity> polling = new HashSet<>();
+    int connected = 0;
+    for (Client client : clients.values()) {
+      if (client.isPolled()) {
+        polling.add(client.stats().identity());
+      } else {
+        connected++;
+      }
+    }
+    return connected + polling.size();
   }
 
   /** The consumers, in no particular order. */
   public Collection<ClientStats> clients() {
-    return clients.values().stream().map(Client::stats).toList();
+    return clientsById().values();
   }
 
   /**
-   * The consumers by an ID of 48 bits that is the same on all nodes. It is a hash of the connection
-   * ID, which is a secret for an HTTP consumer.
+   * The consumers by an ID of 48 bits that is the same on all nodes. Each request of an HTTP
+   * consumer subscribes separately, so those with the same host and user agent are one consumer.
    */
   public Map<Long, ClientStats> clientsById() {
     Map<Long, ClientStats> byId = new LinkedHashMap<>();
     clients.forEach(
         (connectionId, client) -> {
-          UUID hash =
-              UUID.nameUUIDFromBytes(ByteBuffer.allocate(Long.BYTES).putLong(connectionId).array());
-          byId.put(hash.getMostSignificantBits() >>> Short.SIZE, client.stats());
+          ClientIdentity identity = client.stats().identity();
+          byte[] name =
+              client.isPolled()
+                  ? (identity.clientId() + " " + identity.userAgent()).getBytes(UTF_8)
+                  : ByteBuffer.allocate(Long.BYTES).putLong(connectionId).array();
+          long id = UUID.nameUUIDFromBytes(name).getMostSignificantBits() >>> Short.SIZE;
+          byId.merge(id, client.stats(), ClientStats::plus);
         });
     return byId;
   }
@@ -188,12 +204,15 @@ public final class ChannelStats extends PartitionedCounts {
   /**
    * Adds a consumer that has subscribed to a partition, and returns the stats object to update. A
    * connection that consumes several partitions gets the same object for all of them.
+   *
+   * @param isPolled whether it is one request of an HTTP consumer
    */
-  public ClientStats add(long connectionId, int partition, ClientStats client) {
+  public ClientStats add(long connectionId, int partition, ClientStats client, boolean isPolled) {
     return clients
         .compute(
             connectionId,
-            (id, known) -> (known == null ? new Client(client, Set.of()) : known).with(partition))
+            (id, known) ->
+                (known == null ? new Client(client, isPolled, Set.of()) : known).with(partition))
         .stats();
   }
 

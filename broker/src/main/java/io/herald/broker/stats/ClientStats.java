@@ -89,6 +89,18 @@ public final class ClientStats extends PartitionedCounts {
     transport = newTransport;
   }
 
+  /** A snapshot of two requests of one HTTP consumer, with the address of the earlier one. */
+  ClientStats plus(ClientStats other) {
+    ClientStats first = other.connectedAt.isBefore(connectedAt) ? other : this;
+    ClientStats sum = new ClientStats(first.remoteAddress, first.identity, first.connectedAt);
+    sum.phase = first.phase;
+    Counts counts = sum.partition(0);
+    for (Count count : Count.values()) {
+      counts.set(count, count.combine(total(count), other.total(count)));
+    }
+    return sum;
+  }
+
   /** Resets the gauges of a partition that the client no longer consumes. Its totals remain. */
   void left(int partition) {
     partition(partition).set(Count.READY, 0);

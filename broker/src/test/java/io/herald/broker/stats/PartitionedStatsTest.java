@@ -77,8 +77,8 @@ class PartitionedStatsTest {
   @Test
   void aClientOfSeveralPartitionsIsOneClient() {
     ChannelStats channel = stats.topic(ORDERS).channel(BILLING);
-    ClientStats first = channel.add(7, 0, client("a:1"));
-    ClientStats second = channel.add(7, 1, client("a:1")); // as if from another node
+    ClientStats first = channel.add(7, 0, client("a:1"), false);
+    ClientStats second = channel.add(7, 1, client("a:1"), false); // as if from another node
     assertThat(second).isSameAs(first);
     first.partition(0).set(READY, 10);
     second.partition(1).set(READY, 20);
@@ -98,9 +98,9 @@ class PartitionedStatsTest {
     ChannelStats channel = stats.topic(ORDERS).channel(BILLING);
     stats.partition(ORDERS, 0);
     stats.partition(ORDERS, 1);
-    channel.add(7, 0, client("a:1"));
-    channel.add(8, 0, client("b:1"));
-    channel.add(8, 1, client("b:1"));
+    channel.add(7, 0, client("a:1"), false);
+    channel.add(8, 0, client("b:1"), false);
+    channel.add(8, 1, client("b:1"), false);
     stats.removePartition(ORDERS, 0, last -> {});
     assertThat(channel.clients()).extracting(ClientStats::remoteAddress).containsExactly("b:1");
   }

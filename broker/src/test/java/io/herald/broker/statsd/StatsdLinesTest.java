@@ -202,7 +202,7 @@ class StatsdLinesTest {
     channel.partition(0).set(DEFERRED, 8);
     channel.partition(0).set(REQUEUED, 9);
     channel.partition(0).set(TIMED_OUT, 10);
-    channel.add(1, 0, new ClientStats("a:1", ClientIdentity.unknown("a"), Instant.EPOCH));
+    channel.add(1, 0, new ClientStats("a:1", ClientIdentity.unknown("a"), Instant.EPOCH), false);
   }
 
   private static Map<String, Long> memoryAfter(long collections) {

@@ -216,6 +216,7 @@ class ConsoleControlsTest {
     assertThat(page.getByText("Channel ch was created.")).isVisible();
     awaitWaiting("ch", "a", "b");
 
+    link(page, "ch").waitFor();
     button(page, "Empty").click();
     page.getByLabel("Also drop").check();
     confirm(page, topic);
@@ -416,6 +417,19 @@ class ConsoleControlsTest {
           .contains(isIdleFirst ? "busy" : "idle")
           .doesNotContain(isIdleFirst ? "idle" : "busy");
     }
+  }
+
+  @Test
+  void theRequestsOfAnHttpConsumerAreOneConsumer() throws Exception {
+    post("/mpub?topic=" + topic, "a\nb\nc");
+    for (int n = 0; n < 3; n++) {
+      post("/channel/receive" + channel + "&max=1", "");
+    }
+    Page page = open("topics/" + topic + "/ch");
+    assertThat(page.locator("tbody tr")).hasCount(1);
+    JsonNode stats = BROKER.http().channelStats(topic, "ch");
+    assertThat(stats.path("client_count").asInt()).isOne();
+    assertThat(stats.at("/clients/0/in_flight_count").asInt()).isEqualTo(3);
   }
 
   /** The failures are simulated, because real nodes would take a minute to start and fail. */
