@@ -8,7 +8,7 @@ import {rewindable, undoText} from './undo.js';
 
 /** The most that a node copies for one request. */
 const LIMIT = 10000;
-const COUNTS = ['replayed', 'skipped', 'duplicates', 'unfinished', 'expired'];
+const COUNTS = ['replayed', 'skipped', 'duplicates', 'unfinished', 'expired', 'canceled'];
 
 /** Clicking the graph selects the time to replay from. */
 export function pick(page, seconds) {
@@ -120,13 +120,14 @@ async function copyAll(parameters) {
 }
 
 async function previewCopies(selection, range) {
-  const {outcome, replayed, unfinished, expired} = await copyAll({dry_run: true, ...selection});
+  const {outcome, replayed, unfinished, expired, canceled} = await copyAll({dry_run: true, ...selection});
   const once = `console-${Date.now()}-${Math.random().toString(36).slice(2)}`; // a second attempt stores nothing twice
   return {
     text: [
       replayed ? `This replays ${plural(replayed, 'message')} ${range}, only to ${selection.channel}.` : `There is nothing to replay ${range}.`,
       unfinished ? `It leaves out ${plural(unfinished, 'message')} that ${selection.channel} has not finished yet.` : '',
       expired ? `It leaves out ${plural(expired, 'expired message')}.` : '',
+      canceled ? `It leaves out ${plural(canceled, 'canceled message')}.` : '',
       ...notes(outcome)].join(' '),
     label: replayed ? 'Replay' : '',
     run: async () => {
