@@ -70,6 +70,7 @@ class JobCommandsTest {
     assertThat(delivered("cli")).containsExactly("second");
     assertThat(dueTime("cli", "later")).isEqualTo(later);
     node.post(404, "/message/cancel?topic=missing&key=k");
+    node.post(400, "/message/cancel?topic=cli&key=a&at=5");
     for (String wrong :
         List.of("at=1&defer=0", "at=2999-01-01T00:00:00Z", "replace=true", "at=x")) {
       assertThat(node.publish(400, "cli&" + wrong, "x").toString()).contains("BAD_OPTION");
@@ -109,7 +110,8 @@ class JobCommandsTest {
 
     node.herald("schedule", "delete", "s", "n");
     assertThat(node.herald("schedule", "list", "s")).isEqualTo("no schedules\n");
-    assertThat(node.herald(List.of(1), "schedule", "run", "s", "n")).contains("no such schedule");
+    assertThat(node.herald(List.of(1), "schedule", "run", "s", "n"))
+        .contains("topic s has no schedule n");
   }
 
   @Test

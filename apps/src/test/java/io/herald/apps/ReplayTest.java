@@ -157,6 +157,21 @@ class ReplayTest {
   }
 
   @Test
+  void aReplacedReminderIsNotRevived() throws Exception {
+    create("replaced", 1);
+    node.post("/pub?topic=replaced&key=k&at=1", "old");
+    node.post("/pub?topic=replaced&key=k&at=1&replace=true", "new");
+    String channel = "?topic=replaced&channel=c";
+    JsonNode received = node.post("/channel/receive" + channel).at("/messages/0");
+    node.post("/channel/finish" + channel, received.path("receipt").asText());
+    node.post("/message/cancel?topic=replaced&key=k"); // too late for the finished one
+
+    assertThat(node.herald("replay", "replaced", "c", "--from=beginning"))
+        .contains("replayed 1 message", "left out 1 message: canceled or replaced");
+    assertThat(ready("replaced", "c")).containsExactly("new");
+  }
+
+  @Test
   void expiredMessagesAreReplayedOnlyAfterTheTtlIsRaised() throws Exception {
     create("stale", 1);
     node.publish("stale", "old");

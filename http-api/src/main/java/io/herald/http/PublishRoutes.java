@@ -17,6 +17,7 @@ import io.herald.broker.request.Published;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.text.Printable;
 import io.herald.config.BrokerSettings;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -65,6 +66,8 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   /** How far skipped messages may take a body beyond {@code --max-body-size}. */
   private static final long SKIPPED_BYTES_MAX = 64 << 20;
 
+  private static final int NAME_LENGTH_SHOWN = 64;
+
   private static final Set<String> TRACE = Set.of(FastPath.TRACEPARENT, "tracestate");
 
   CompletionStage<HttpResponse> pub(Exchange exchange) {
@@ -91,6 +94,15 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
   CompletionStage<KeyCanceled> cancel(Exchange exchange) {
     TopicName topic = exchange.topic();
+    Map<String, String> others = exchange.query().toMap();
+    others.keySet().removeAll(Set.of("topic", "key"));
+    others.remove("cluster", "false");
+    if (!others.isEmpty()) { // ignoring a condition would widen the cancellation
+      throw HttpError.invalid(
+          Printable.of(others.keySet().iterator().next(), NAME_LENGTH_SHOWN)
+              + ": unknown parameter; this endpoint accepts topic and key, and /channel/cancel"
+              + " cancels by channel and ID");
+    }
     String key;
     try { // decoded as for a publish, which rejects what is not UTF-8
       key = PublishParameters.ofQuery(rawQuery(exchange)).options().partitionKey();

@@ -26,6 +26,7 @@ class ConfigureRoutesTest {
         "/topic/schedule?topic=t&name=n | cron: ",
         "/topic/schedule?topic=t&name=n&cron=@daily&zone=Mars | zone: ",
         "/topic/schedule?topic=t&name=n&cron=@daily | body: must have 1 to",
+        "/message/cancel?topic=t&key=k&at=5 | at: unknown parameter; this endpoint accepts topic",
         "/message/cancel?topic=t | key: must be 1 to 255 bytes",
         "/channel/config?topic=t&max-attempts=1 | channel: missing",
         "/channel/config?topic=t&channel=c&max-attempts=65536 | max-attempts: must be a whole"

@@ -180,6 +180,7 @@ public final class ReplayCommand implements Callable<Integer> {
     Omitted omitted = total.omitted();
     addOmitted(lines, total.duplicates(), "stored by an earlier attempt");
     addOmitted(lines, omitted.unfinished(), "unfinished, and still due for delivery");
+    addOmitted(lines, omitted.canceled(), "canceled or replaced");
     addOmitted(lines, omitted.expired(), "older than the topic's ttl");
     addOmitted(lines, omitted.copies(), "copied by an earlier replay or redrive");
     total

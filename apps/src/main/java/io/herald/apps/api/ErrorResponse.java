@@ -34,6 +34,9 @@ final class ErrorResponse {
       problem = new Subject(topics.get(0), "").missing() + where;
     } else if (code.equals("CHANNEL_NOT_FOUND") && topics.size() == 1 && channels.size() == 1) {
       problem = new Subject(topics.get(0), channels.get(0)).missing() + where;
+    } else if (code.equals("SCHEDULE_NOT_FOUND") && topics.size() == 1) {
+      String name = String.join(", ", target.values("name"));
+      problem = "topic " + topics.get(0) + " has no schedule " + name + where;
     } else if (code.equals("UNAUTHORIZED")) {
       problem = node + " requires a token; pass it with --token-file=FILE or HERALD_TOKEN_FILE";
     } else if (code.equals("INVALID_TOKEN")) {

@@ -1,6 +1,8 @@
 package io.herald.broker.inspect;
 
+import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.inspect.SearchMessages.SearchFound;
+import io.herald.broker.request.ChannelAccess;
 import io.herald.broker.request.PartitionAccess;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
@@ -12,6 +14,7 @@ import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -31,13 +34,17 @@ public record SelectForReplay(ChannelName channel, SearchMessages search, int ma
    * @param unfinished the channel has yet to deliver or finish them, so a copy would be a duplicate
    * @param expired older than the topic's TTL
    * @param copies made by an earlier replay or redrive. With their originals, they would multiply
+   * @param canceled deferred messages that were canceled or replaced, as far as the channel knows
    */
-  public record Omitted(long unfinished, long expired, long copies) {
-    public static final Omitted NONE = new Omitted(0, 0, 0);
+  public record Omitted(long unfinished, long expired, long copies, long canceled) {
+    public static final Omitted NONE = new Omitted(0, 0, 0, 0);
 
     public Omitted plus(Omitted more) {
       return new Omitted(
-          unfinished + more.unfinished, expired + more.expired, copies + more.copies);
+          unfinished + more.unfinished,
+          expired + more.expired,
+          copies + more.copies,
+          canceled + more.canceled);
     }
   }
 
@@ -76,27 +83,31 @@ public record SelectForReplay(ChannelName channel, SearchMessages search, int ma
         found ->
             access.when(
                 access.<Selection>visit(
-                    channel,
-                    replyTo,
-                    (of, seen) ->
-                        seen.complete(select(found, new ChannelView(channel, of), expiredTo))),
+                    channel, replyTo, (of, seen) -> seen.complete(select(found, of, expiredTo))),
                 replyTo,
                 replyTo::answer));
   }
 
-  private Selection select(SearchFound found, ChannelView view, long expiredToMillis) {
+  private Selection select(SearchFound found, ChannelAccess of, long expiredToMillis) {
+    ChannelView view = new ChannelView(channel, of);
     List<StoredMessage> selected = new ArrayList<>();
     long unfinished = 0;
     long expired = 0;
     long copies = 0;
+    long canceled = 0;
     long next = found.range().nextOffset();
     boolean isComplete = found.range().isComplete();
     for (StoredMessage hit : found.hits()) {
+      ChannelTrace trace =
+          view.trace(MessageId.offset(hit.id()), hit.dueMillis())
+              .checkedAgainst(of.ledger().reminders().markers(), hit);
       if (!hit.isFor(channel)) {
         continue;
       } else if (isCopy(hit)) {
         copies++;
-      } else if (isUnfinished(hit, view)) {
+      } else if (trace.outcome().equals(Optional.of(Outcome.CANCELED))) {
+        canceled++;
+      } else if (isUnfinished(trace)) {
         unfinished++;
       } else if (ttlStartMillis(hit) < expiredToMillis) {
         expired++;
@@ -108,7 +119,7 @@ public record SelectForReplay(ChannelName channel, SearchMessages search, int ma
         break;
       }
     }
-    Omitted omitted = new Omitted(unfinished, expired, copies);
+    Omitted omitted = new Omitted(unfinished, expired, copies, canceled);
     return new Selection(selected, omitted, found.range().fromOffset(), next, isComplete);
   }
 
@@ -118,8 +129,8 @@ public record SelectForReplay(ChannelName channel, SearchMessages search, int ma
         && (message.publishedBy().isEmpty() || message.publishedBy().equals(PUBLISHER));
   }
 
-  private static boolean isUnfinished(StoredMessage message, ChannelView view) {
-    return switch (view.trace(MessageId.offset(message.id()), message.dueMillis()).state()) {
+  private static boolean isUnfinished(ChannelTrace trace) {
+    return switch (trace.state()) {
       case HELD, UNREAD, WAITING, WAITING_FOR_KEY, BLOCKED, FETCHING, IN_FLIGHT, DEFERRED -> true;
       case BEFORE_START, OTHER_CHANNEL, DEAD_LETTERING, FINISHED, DEAD_LETTERED, EXPIRED -> false;
     };

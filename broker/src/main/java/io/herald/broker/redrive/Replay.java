@@ -287,7 +287,7 @@ public final class Replay {
             executor);
   }
 
-  /** A deferred publish that was canceled or emptied must not be delivered before it is due. */
+  /** A deferred publish that was emptied or skipped must not be delivered before it is due. */
   private static Deferrals remainingDelays(List<Copy> copies) {
     long now = NodeClock.millis();
     long[] delays = copies.stream().mapToLong(each -> each.source().dueMillis() - now).toArray();

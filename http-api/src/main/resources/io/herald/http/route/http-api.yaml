@@ -1572,6 +1572,7 @@ schemas:
       unfinished: int64 Messages that were left out because the channel has not finished them yet.
       expired: int64 Messages that were left out because they are older than the topic's `ttl`.
       copies: int64 Messages that were left out because an earlier replay or redrive has made them.
+      canceled: int64 Deferred messages that were left out because they were canceled or replaced.
       more: boolean Whether more messages may follow, even if this page has none.
       next?: string The `skip` value for the next page.
       warnings?: string[] Why the channel may not deliver all messages, or not in order.
