@@ -34,7 +34,7 @@ public final class Outcomes {
     }
   }
 
-  private boolean isPossible(Message message, String state, long from, Limits limits) {
+  boolean isPossible(Message message, String state, long from, Limits limits) {
     long now = topic.history.now();
     long published = message.publish.begin;
     return switch (state) {

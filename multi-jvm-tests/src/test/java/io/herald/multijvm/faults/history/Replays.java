@@ -95,7 +95,7 @@ public final class Replays {
         && channel.hasFinished(message, call.begin, call.end(), limits)
         && !channel.mayBeCopied(message, call.begin - 1)
         && !topic.mayHaveRemoved(message, drainedAt)
-        && !topic.cancellations.mayCover(message, drainedAt)
+        && !channel.outcomes.isPossible(message, "canceled", call.begin, limits)
         && channel.keepsAll(call.begin, drainedAt);
   }
 }
