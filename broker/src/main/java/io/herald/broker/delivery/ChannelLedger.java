@@ -966,9 +966,12 @@ public final class ChannelLedger {
     }
   }
 
-  /** Sets whether flushes have outcomes and the reasons of blocked messages (data format 8). */
-  public void storeOutcomes(boolean isOn) {
-    changes.storesOutcomes = isOn;
+  /**
+   * Adds outcomes and the reasons of blocked messages to flushes once data format 8 is on. A cursor
+   * that has them keeps them, even while a restored cluster has yet to agree on its format.
+   */
+  public void storeOutcomes(boolean isFormatOn) {
+    changes.storesOutcomes |= isFormatOn;
   }
 
   public boolean hasChanges() {

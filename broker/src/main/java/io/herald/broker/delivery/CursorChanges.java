@@ -54,6 +54,7 @@ final class CursorChanges {
     expired = new RetiredOffsets(recovered.retired().expired());
     skipped = new RetiredOffsets(recovered.retired().skipped());
     outcomes = new Outcomes(recovered);
+    storesOutcomes = recovered.outcomes().version() > 0;
     begunNumber = recovered.flushNumber();
     confirmedNumber = begunNumber;
     flushedFloor = recovered.ackFloor();

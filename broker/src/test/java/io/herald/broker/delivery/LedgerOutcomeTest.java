@@ -40,6 +40,21 @@ class LedgerOutcomeTest extends LedgerFixture {
   }
 
   @Test
+  void aRestoredCursorKeepsItsOutcomesBeforeTheFormatIsOnAgain() {
+    ledger.storeOutcomes(true);
+    consumer(1, 10);
+    offer(2);
+    ledger.finish(1, 1);
+    CursorState restored = flushed(START);
+
+    ledger = ledgerFrom(restored);
+    ledger.storeOutcomes(false);
+    ledger.skipUnread(1000); // the gap that a restore leaves
+    ledger = ledgerFrom(flushed(restored));
+    assertThat(outcome(1)).isEqualTo(Outcome.FINISHED);
+  }
+
+  @Test
   void theOldestOfTooManyRangesBecomeUnknown() {
     int count = 2 * StoredOutcomes.RANGES_MAX + 100;
     ledger.storeOutcomes(true);
