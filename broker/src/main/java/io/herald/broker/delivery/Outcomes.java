@@ -6,6 +6,7 @@ import io.herald.persistence.cursor.StoredOutcomes;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Locale;
+import java.util.stream.LongStream;
 
 /**
  * Remembers how a channel's messages ended, for tracing. Every outcome except a FIN is recorded, so
@@ -21,7 +22,7 @@ public final class Outcomes {
   /** How many finished ranges of a cursor without outcomes are listed as unknown one by one. */
   private static final int EARLIER_MAX = 256;
 
-  /** Ascending records of one outcome are collected, and added this many at a time. */
+  /** Records of one outcome are collected, and added this many at a time. */
   private static final int FRESH_MAX = 1024;
 
   /** How a message ended. If several outcomes are recorded for it, the one declared first wins. */
@@ -58,16 +59,42 @@ public final class Outcomes {
 
   private record Timed(long offset, Ending ending) {}
 
+  /** Ranges of one outcome in any order, because deferred messages end as they become due. */
+  private static final class Fresh {
+    private final Outcome outcome;
+    private final LongStream.Builder starts = LongStream.builder();
+    private final LongStream.Builder ends = LongStream.builder();
+    private int count;
+
+    Fresh(Outcome outcome) {
+      this.outcome = outcome;
+    }
+
+    void add(long from, long to) {
+      starts.add(from);
+      ends.add(to);
+      count++;
+    }
+
+    /** Sorting the starts and the ends separately leaves the union of the ranges unchanged. */
+    StoredOutcomes build() {
+      long[] from = starts.build().sorted().toArray();
+      long[] to = ends.build().sorted().toArray();
+      var offsets = new OffsetRanges.Builder(1);
+      for (int range = 0; range < count; range++) {
+        offsets.append(from[range], to[range]);
+      }
+      return StoredOutcomes.of(outcome.word(), offsets.build());
+    }
+  }
+
   private final Deque<Timed> timed = new ArrayDeque<>(0); // oldest first
   private StoredOutcomes known;
   private StoredOutcomes unstored = StoredOutcomes.NONE;
   private long rangeCount; // of known
   private long begunVersion;
   private long confirmedVersion;
-  private OffsetRanges.Builder fresh; // in neither known nor unstored; null = none
-  private Outcome freshOutcome;
-  private long freshEnd;
-  private int freshCount;
+  private Fresh fresh; // in neither known nor unstored; null = none
 
   Outcomes(CursorState recovered) {
     known = recovered.outcomes();
@@ -101,24 +128,20 @@ public final class Outcomes {
   }
 
   private void addRange(Outcome outcome, long from, long to) {
-    if (outcome != freshOutcome || from < freshEnd || freshCount == FRESH_MAX) {
+    if (fresh == null || fresh.outcome != outcome || fresh.count == FRESH_MAX) {
       addFresh();
+      fresh = new Fresh(outcome);
     }
-    fresh = fresh == null ? new OffsetRanges.Builder(1) : fresh;
-    fresh.append(from, to);
-    freshOutcome = outcome;
-    freshEnd = to;
-    freshCount++;
+    fresh.add(from, to);
   }
 
   private void addFresh() {
     if (fresh != null) {
-      StoredOutcomes more = StoredOutcomes.of(freshOutcome.word(), fresh.build());
+      StoredOutcomes more = fresh.build();
       known = known.with(more);
       unstored = unstored.with(more);
       rangeCount = known.rangeCount();
       fresh = null;
-      freshCount = 0;
     }
   }
 

@@ -6,7 +6,10 @@ import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.config.OrderBy;
 import io.herald.persistence.cursor.BlockedReasons;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.StoredOutcomes;
+import io.herald.testkit.Seeds;
+import java.util.BitSet;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
@@ -52,6 +55,25 @@ class LedgerOutcomeTest extends LedgerFixture {
     ledger.skipUnread(1000); // the gap that a restore leaves
     ledger = ledgerFrom(flushed(restored));
     assertThat(outcome(1)).isEqualTo(Outcome.FINISHED);
+  }
+
+  @Test
+  void outcomesMayBeRecordedInAnyOrder() {
+    long seed = Seeds.first();
+    Random random = new Random(seed);
+    Outcomes outcomes = new Outcomes(START);
+    BitSet canceled = new BitSet();
+    for (int n = 0; n < 3000; n++) {
+      int from = random.nextInt(20_000);
+      int to = from + 1 + random.nextInt(8);
+      outcomes.add(Outcome.CANCELED, OffsetRanges.of(from, to));
+      canceled.set(from, to);
+    }
+    for (int offset = 0; offset < canceled.length(); offset++) {
+      assertThat(outcomes.of(offset).outcome())
+          .as("offset %d with -Dseed=%d", offset, seed)
+          .isEqualTo(canceled.get(offset) ? Outcome.CANCELED : Outcome.FINISHED);
+    }
   }
 
   @Test
