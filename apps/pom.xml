@@ -206,7 +206,7 @@
                   <force>true</force>
                   <!-- The name to print first, then the spellings found in POMs. -->
                   <licenseMerges>
-                    <licenseMerge>Apache-2.0|Apache 2|Apache License 2.0|Apache License, Version 2.0|The Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0</licenseMerge>
+                    <licenseMerge>Apache-2.0|Apache 2|Apache 2.0|Apache License 2.0|Apache License, Version 2.0|The Apache License, Version 2.0|The Apache Software License, Version 2.0|The Apache Software License, version 2.0</licenseMerge>
                     <licenseMerge>BUSL-1.1, now Apache-2.0 (see above)|BUSL-1.1</licenseMerge>
                     <licenseMerge>BSD-2-Clause|BSD 2-Clause License</licenseMerge>
                     <licenseMerge>BSD-3-Clause|Go License</licenseMerge>
