@@ -280,9 +280,12 @@ final class Faults {
       if (response.status() == 200 && !bucket.faults().contains("private")) {
         // As in herald backup, this fails if the node has aborted the stream.
         var stream = new BackupStream(new ByteArrayInputStream(response.body()));
-        var unused = PointCheck.of(stream, true, Progress.NONE);
+        boolean isWhole = PointCheck.of(stream, true, Progress.NONE).damage().isEmpty();
         deployment.checkBackup(response.body());
-        backup = new Backup(call, () -> deployment.restore(response.body()));
+        // The model does not know which messages a hidden file has cost the backup.
+        if (isWhole || !deployment.mayHaveHadDamage()) {
+          backup = new Backup(call, () -> deployment.restore(response.body()));
+        }
       }
     } catch (IOException broken) {
       run.note("GET /backup -> " + broken);
