@@ -38,7 +38,7 @@ final class HeldExpiry {
   private final Held held;
   private long knownOffset = -1; // the first message, as of the last read
   private long bornMillis; // when its TTL began; NEVER if it could not be read
-  private long readMillis;
+  private long readMillis; // when the last read began
   private long wakeMillis = NEVER;
   private boolean isReading;
 
@@ -66,13 +66,10 @@ final class HeldExpiry {
   /** Expires what is due, or sets a timer unless housekeeping comes first. */
   void proceed() {
     long next = isReading ? NEVER : nextMillis();
-    if (next >= wakeMillis) {
-      return;
-    }
     long wait = next - NodeClock.millis();
     if (wait <= 0) {
       read();
-    } else if (wait < log.shared.store().retentionCheckInterval().toMillis()) {
+    } else if (next < wakeMillis && wait < log.shared.store().retentionCheckInterval().toMillis()) {
       wakeMillis = next;
       log.whenIfEver(
           NodeRuntime.current()
@@ -89,6 +86,7 @@ final class HeldExpiry {
     long ttl = held.ttlMillis();
     long now = NodeClock.millis();
     isReading = true;
+    readMillis = now;
     var search =
         new Search(log.restores(), held.firstOffset(), NodeClock.mayExpire(ttl) ? now - ttl : 0);
     var materializer = Materializer.matFromSystem(log.context.getSystem());
@@ -99,7 +97,6 @@ final class HeldExpiry {
         log.history(reader).scan(search.offset, search),
         (done, failure) -> {
           isReading = false;
-          readMillis = NodeClock.millis();
           boolean isSameTtl = held.ttlMillis() == ttl;
           knownOffset = isSameTtl && search.offset < tail ? search.offset : -1;
           bornMillis = search.bornMillis;
