@@ -106,11 +106,13 @@ final class DataDirectoryTest {
   }
 
   private void assertRejected(Path path, int found) {
+    int newest = DataFormat.NEWEST.number();
     String reason =
         "data directory %s has format %d, but this release reads ".formatted(path, found)
             + (found < 3
-                ? "formats 3 to 7: start with an empty --data-path, or with the release that wrote it"
-                : "up to 7. It comes from a later release of Herald: use that release or a newer one");
+                    ? "formats 3 to %d: start with an empty --data-path, or with the release that wrote it"
+                    : "up to %d. It comes from a later release of Herald: use that release or a newer one")
+                .formatted(newest);
     assertThatThrownBy(() -> DataDirectory.open(path))
         .isInstanceOf(DataDirectoryException.class)
         .hasMessage(reason);
