@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -57,13 +58,11 @@ abstract class ChannelLimitsScenario extends ClientScenario {
   }
 
   /** Partition 0 keeps a backlog that it may not deliver, so partition 1 needs the ready count. */
-  @ParameterizedTest
-  @ValueSource(
-      strings = {"rate-limit-bytes=100", "order-by=key&order-on-failure=block&max-attempts=1"})
-  void aPartitionThatCannotDeliverGivesUpItsReadyCount(String setting) throws Exception {
+  @Test
+  void aPartitionThatCannotDeliverGivesUpItsReadyCount() throws Exception {
     broker.http().post("/topic/create?topic=" + topic + "&partition_num=2");
     broker.http().post("/channel/create?topic=" + topic + "&channel=c");
-    configure(setting);
+    configure("order-by=key&order-on-failure=block&max-attempts=1");
     try (NsqConnection client = broker.connect()) {
       client.pub(topic + " key=b", "x".repeat(100_000));
       client.pub(topic + " key=b", "x".repeat(100_000));
@@ -75,6 +74,29 @@ abstract class ChannelLimitsScenario extends ClientScenario {
             .isEqualTo(200);
         assertThat(client.delivery().text()).isEqualTo(key);
       }
+    }
+  }
+
+  /** A partition needs both the channel's tokens and the consumer's only ready count. */
+  @Test
+  void partitionsThatShareARateLimitAlsoShareAReadyCount() throws Exception {
+    broker.http().post("/topic/create?topic=" + topic + "&partition_num=2");
+    broker.http().post("/channel/create?topic=" + topic + "&channel=c");
+    configure("rate-limit=10");
+    List<String> keys = List.of("a", "b", "a", "b", "a", "b");
+    try (NsqConnection client = broker.connect()) {
+      for (String key : keys) {
+        client.pub(topic + " key=" + key, key);
+      }
+      client.sub(topic, "c");
+      client.rdy(1);
+      List<String> received = new ArrayList<>();
+      while (received.size() < keys.size()) {
+        var message = client.delivery();
+        received.add(message.text());
+        client.fin(message.id());
+      }
+      assertThat(received).containsExactlyInAnyOrderElementsOf(keys);
     }
   }
 
