@@ -27,8 +27,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Runs the same workers and jobs on an unordered channel of Herald and of nsqd, in simulated time.
- * nsqd has a single queue, however many partitions Herald has. {@code -Dseed=N}
- * selects other workloads; the default is fixed, because one threshold is statistical.
+ * nsqd has a single queue, however many partitions Herald has. {@code -Dseed=N} selects other
+ * workloads; the default is fixed, because one threshold is statistical.
  */
 class NsqdComparisonTest {
   private static final int WORKLOADS = Volume.of(200, 10_000);

@@ -18,8 +18,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Slow, hung and failing consumers beside healthy ones, mostly on ordered channels, in simulated
- * time. {@code -Dseed=N} selects another run; the default is fixed, because the
- * thresholds are statistical.
+ * time. {@code -Dseed=N} selects another run; the default is fixed, because the thresholds are
+ * statistical.
  */
 class SlowConsumerTest {
   private static final int HUNG = 100_000_000;

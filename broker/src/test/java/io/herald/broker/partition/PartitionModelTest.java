@@ -37,8 +37,8 @@ import org.junit.jupiter.api.Test;
  * destroys. At every step, no message may be lost, delivered early or out of order, redelivered
  * after it was durably finished, or stored twice under one key.
  *
- * <p>A failure prints its seed; {@code -Dseed=N} replays it. Only a campaign tries new
- * seeds, because a few random runs may miss one of the cases.
+ * <p>A failure prints its seed; {@code -Dseed=N} replays it. Only a campaign tries new seeds,
+ * because a few random runs may miss one of the cases.
  */
 class PartitionModelTest {
   private static final int STEPS = Volume.of(20_000, 100_000, 1_000_000);

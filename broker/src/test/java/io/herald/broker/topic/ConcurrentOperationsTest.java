@@ -275,8 +275,7 @@ class ConcurrentOperationsTest {
       try {
         burst(random, operations);
       } catch (RuntimeException | AssertionError e) {
-        throw new AssertionError(
-            "-Dseed=%d, burst %d: %s".formatted(seed, burst, operations), e);
+        throw new AssertionError("-Dseed=%d, burst %d: %s".formatted(seed, burst, operations), e);
       }
     }
   }

@@ -87,8 +87,8 @@ import scala.concurrent.duration.FiniteDuration;
 /**
  * Runs random sequences of creates, deletes, publishes, subscriptions and requests while topics
  * open, close and fail. Every caller gets exactly one reply, which must be correct. The test
- * simulates the topics; everything runs in its thread. A failure prints its seed; {@code
- * -Dseed=N} replays it, {@code -Dfaults.profile=long} runs a million steps.
+ * simulates the topics; everything runs in its thread. A failure prints its seed; {@code -Dseed=N}
+ * replays it, {@code -Dfaults.profile=long} runs a million steps.
  */
 class TopicsModelTest {
   private static final int STEPS = Volume.of(10_000, 1_000_000);

@@ -32,8 +32,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Simulates nodes that pause, crash, leave, lose responses and are cut off from each other. In
  * every test, two nodes must never lead a shard at the same time, epochs must increase, and the
- * listener's contract must hold. A failure prints its seed; {@code -Dseed=N} replays
- * it.
+ * listener's contract must hold. A failure prints its seed; {@code -Dseed=N} replays it.
  */
 @Order(1)
 class LeaseLeadershipTest {

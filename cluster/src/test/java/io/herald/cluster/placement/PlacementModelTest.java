@@ -20,8 +20,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A cluster whose nodes join and leave and whose loads change. After each change, the model runs
- * until no more shards move. {@code -Dseed=N} replays a run. The default is fixed
- * except in a campaign, because two checks are statistical.
+ * until no more shards move. {@code -Dseed=N} replays a run. The default is fixed except in a
+ * campaign, because two checks are statistical.
  */
 class PlacementModelTest {
   private static final int STEPS = Volume.of(50_000, 1_000_000);

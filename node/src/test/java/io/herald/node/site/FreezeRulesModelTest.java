@@ -51,8 +51,7 @@ class FreezeRulesModelTest {
       try {
         new Site(first + i).run();
       } catch (AssertionError failure) {
-        throw new AssertionError(
-            "-Dseed=" + (first + i) + ": " + failure.getMessage(), failure);
+        throw new AssertionError("-Dseed=" + (first + i) + ": " + failure.getMessage(), failure);
       }
     }
     assertThat(reached).containsExactly(Situation.values());

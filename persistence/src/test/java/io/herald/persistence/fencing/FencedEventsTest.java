@@ -15,8 +15,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A persistence ID with several writers, stored as in Cassandra: rows are ordered by sequence
- * number and then by the writers' clocks. A failure prints its seed; {@code -Dseed=N}
- * replays it.
+ * number and then by the writers' clocks. A failure prints its seed; {@code -Dseed=N} replays it.
  */
 class FencedEventsTest {
   private static final int SEEDS = Volume.of(200, 1000, 20_000);

@@ -24,8 +24,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Writes random batches, corrupts a random byte in one file and reopens the store. All unaffected
- * events must be present, no others may be, and every loss must be reported. {@code
- * -Dseed=N -Dherald.damage.rounds=N} repeats or extends a run.
+ * events must be present, no others may be, and every loss must be reported. {@code -Dseed=N
+ * -Dherald.damage.rounds=N} repeats or extends a run.
  */
 final class DamagedFileTest {
   private static final String PID = "damaged|1";

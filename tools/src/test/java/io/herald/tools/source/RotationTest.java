@@ -39,8 +39,8 @@ import org.junit.jupiter.api.io.TempDir;
 /**
  * Real files that are rotated at random moments, in every way that logrotate supports, while the
  * reader reads, is killed, or does not run: every line arrives in order and has one ID. All files
- * of a log may have the same header, and the writer may leave holes of NULs. {@code
- * -Dseed=N} repeats a round.
+ * of a log may have the same header, and the writer may leave holes of NULs. {@code -Dseed=N}
+ * repeats a round.
  */
 class RotationTest {
   private static final int STEPS = 60;
