@@ -6,20 +6,13 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import com.fasterxml.jackson.databind.cfg.JsonNodeFeature;
 import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import io.herald.broker.inspect.PreviewSettings;
-import io.herald.broker.request.DeliveryRules;
-import io.herald.broker.request.Reconfiguration.AdoptChannels;
+import io.herald.broker.request.DryRun;
 import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig.ConfigShown;
-import io.herald.config.ChannelSettings;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.SettingException;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
-import io.herald.persistence.topic.SettingValues;
-import io.herald.persistence.topic.TopicConfig;
-import io.herald.persistence.topic.TopicEvent;
-import io.herald.persistence.topic.TopicSpec;
-import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -212,31 +205,15 @@ record DeclarationBody(
     if (isOrdered && topic.filter(now -> !now.hasOrderedTopic()).isPresent()) {
       throw new HttpError(409, "TOPIC_NOT_ORDERED");
     }
-    TopicSpec spec =
-        topic.map(ConfigShown::spec).orElse(new TopicSpec(Math.max(1, partitions), isOrdered));
-    List<TopicEvent> events = new ArrayList<>(List.of(new TopicEvent.TopicCreated(0, spec)));
-    TopicConfig config = topic.map(ConfigShown::config).orElse(TopicConfig.NONE);
-    events.add(new TopicEvent.TopicConfigured(config.topic()));
-    config
-        .channels()
-        .forEach(
-            (channel, values) -> {
-              if (!channel.isEphemeral()) {
-                events.add(new TopicEvent.ChannelCreated(channel));
-                events.add(new TopicEvent.ChannelConfigured(channel, values));
-              }
-            });
-    TopicState now = AdoptChannels.after(TopicState.NONE, events);
-    var unused = DeclareTopic.of(partitions, settings, configured()).events(now);
+    DeclareTopic declaration = DeclareTopic.of(partitions, settings, configured());
+    topic.ifPresentOrElse(
+        existing -> DryRun.onExistingTopic(declaration, existing),
+        () -> DryRun.onNewTopic(declaration, Math.max(1, partitions), isOrdered));
   }
 
   /** The part of {@link #check} for a new topic that takes little time even for many channels. */
   void checkEachChannel() {
-    configured()
-        .forEach(
-            (channel, values) ->
-                DeliveryRules.check(
-                    channel, ChannelSettings.of(SettingValues.NONE.with(values).byName())));
+    configured().forEach(DryRun::onNewChannel);
   }
 
   private Map<ChannelName, Map<String, String>> configured() {
