@@ -681,6 +681,7 @@ class EveryPortAccessTest {
     HttpRequest.Builder builder =
         HttpRequest.newBuilder(URI.create("http://" + port + words[1]))
             .version(HttpClient.Version.HTTP_1_1)
+            .header("User-Agent", caller) // makes each caller a separate HTTP consumer
             .method(words[0], BodyPublishers.ofString(words.length > 2 ? words[2] : ""))
             .timeout(Await.scaled(NodeUnderTest.TIMEOUT.multipliedBy(3)));
     if (!caller.equals(NO_TOKEN)) {
