@@ -210,7 +210,8 @@ class NoisyNeighborTest {
       noisy.add(socket);
       socket.send(
           "POST /channel/receive?topic=noisy&channel=c&wait=50s HTTP/1.1\r\n"
-              + "Host: localhost\r\nContent-Length: 0\r\n\r\n");
+              + "Host: localhost\r\nContent-Length: 0\r\n"
+              + "User-Agent: worker-%d\r\n\r\n".formatted(n)); // so that each is counted
     }
     // Once this last connection is served, the node closes no more, not even the probe's idle one.
     try (Socket last = new Socket(node.http().getAddress(), node.http().getPort())) {
