@@ -220,7 +220,10 @@ class NoisyNeighborTest {
           .write("GET /ping HTTP/1.1\r\nHost: localhost\r\n\r\n".getBytes(US_ASCII));
       assertThat(last.getInputStream().readNBytes(12)).asString().isEqualTo("HTTP/1.1 200");
     }
-    assertThat(http.channelStats("noisy", "c").path("client_count").asInt()).isGreaterThan(20);
+    Await.until(
+        "the polls wait",
+        () -> http.channelStats("noisy", "c").path("client_count").asInt(),
+        count -> count > 20);
     theQuietTenantWorks();
   }
 
