@@ -18,6 +18,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes on Cassandra spread idle partitions by their number, and busy ones by their load. */
 @Tag("long")
+@Tag("campaign")
 @HeraldOnly("does not move topics")
 @StartsCluster
 class PlacementByLoadTest {

@@ -8,6 +8,7 @@ import org.junit.jupiter.api.Tag;
 
 /** The reference model against three nodes with the replicated store. */
 @Tag("long")
+@Tag("campaign")
 @StartsCluster
 class ModelOnReplicatedTest extends ModelSuite {
 
