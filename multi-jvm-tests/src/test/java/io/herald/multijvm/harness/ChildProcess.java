@@ -41,6 +41,11 @@ public final class ChildProcess {
     return new ChildProcess(process, log);
   }
 
+  /** Ends the standard input of the process. */
+  void closeInput() throws IOException {
+    process.getOutputStream().close();
+  }
+
   public long pid() {
     return process.pid();
   }

@@ -153,6 +153,7 @@ public final class ClassArchive {
     command.addAll(List.of("-cp", classPath, "io.herald.apps.TrainingRun", data.toString()));
     command.addAll(settings);
     ChildProcess training = ChildProcess.start(command, WorkDirectory.newLog("training"));
+    training.closeInput(); // it runs a pipe that reads standard input to its end
     if (training.awaitEnd(LIMIT) == 0) {
       Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never expose a partial archive
     } else {
