@@ -20,12 +20,15 @@ public enum DataFormat {
   V7(7, "1.1"),
 
   /** Channels have a job policy and keep outcomes. Topics have reminders and schedules. */
-  V8(8, "1.1");
+  V8(8, "1.1"),
+
+  /** A large batch of messages is replicated and stored as its leader has compressed it. */
+  V9(9, "1.1");
 
   /** The format of a node or a record that names none. */
   public static final DataFormat OLDEST = V4;
 
-  public static final DataFormat NEWEST = V8;
+  public static final DataFormat NEWEST = V9;
 
   private final int number;
   private final String release;
