@@ -659,6 +659,13 @@ final class PartitionLog {
     return segmentState.bytes();
   }
 
+  /** The space that the open segment takes, in which a leader may have compressed batches. */
+  long openDiskBytes() {
+    return isShared && segmentId != null
+        ? reserve.disk().compression().openDiskBytes(segmentId, openBytes())
+        : openBytes();
+  }
+
   SegmentAges ages() {
     return new SegmentAges(
         manifest.state(),
@@ -787,7 +794,10 @@ final class PartitionLog {
       return null;
     }
     SegmentState after = segmentState.apply(event, ++lastSequenceNr);
-    CompletableFuture<Done> stored = writer.write(segmentId, lastSequenceNr, event);
+    CompletableFuture<Done> stored =
+        !isUncompressed && event.isCompressible() && hasFormat(DataFormat.V9)
+            ? writer.writeCompressed(segmentId, lastSequenceNr, event)
+            : writer.write(segmentId, lastSequenceNr, event);
     if (stored.isDone() && !stored.isCompletedExceptionally()) {
       return after;
     }

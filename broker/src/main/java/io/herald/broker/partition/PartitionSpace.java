@@ -41,9 +41,10 @@ final class PartitionSpace {
     this.usesDisk = disk != DiskSpace.UNLIMITED && !log.id.topic().isEphemeral();
   }
 
-  /** The size on disk. Messages written since the last measurement count as uncompressed. */
+  /** The size on disk. Segments sealed since the last measurement count as uncompressed. */
   long diskBytes() {
-    return usesDisk ? sealedDiskBytes + Math.max(0, log.storedBytes() - sealedBytes) : 0;
+    long unmeasured = Math.max(0, log.storedBytes() - log.openBytes() - sealedBytes);
+    return usesDisk ? sealedDiskBytes + unmeasured + log.openDiskBytes() : 0;
   }
 
   /** Whether compression may be about to change {@link #diskBytes}. */
@@ -112,7 +113,7 @@ final class PartitionSpace {
         double share =
             (double) Math.max(0, finished - each.baseOffset())
                 / Math.max(1, log.tail() - each.baseOffset());
-        bytes += (long) (Math.min(1, share) * log.openBytes());
+        bytes += (long) (Math.min(1, share) * log.openDiskBytes());
       } else if (each.endOffset() <= finished || (evicts && each.isArchived())) {
         bytes += diskBytesOf(each);
       }

@@ -240,6 +240,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     run = begun;
     run.note("scale " + scale + ", " + tuning);
     world.onRepeatedCapture = () -> situations.count("repeated capture", true);
+    world.onCompressedBatch = () -> occurred("compressed batch");
     world.leaders.onMove = this::onMove;
     world.leaders.onStaleLeader = this::onStaleLeader;
     world.raft.ifPresent(raft -> raft.observe(new RaftEvents()));

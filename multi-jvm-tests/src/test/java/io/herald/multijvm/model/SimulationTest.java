@@ -69,6 +69,7 @@ class SimulationTest {
           "fenced site",
           "planned switchover",
           "unplanned switchover",
+          "compressed batch",
           "catch-up",
           "replica restart",
           "stale leader",

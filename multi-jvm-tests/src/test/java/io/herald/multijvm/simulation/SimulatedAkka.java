@@ -23,9 +23,13 @@ import com.typesafe.config.ConfigFactory;
 import io.herald.common.format.DataFormat;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.RecordSerializer;
+import io.herald.persistence.journal.CompressedPayload;
+import io.herald.persistence.journal.GatheringSerializer;
+import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import java.io.IOException;
 import java.io.NotSerializableException;
 import java.net.URL;
+import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.Enumeration;
 import java.util.HashMap;
@@ -59,6 +63,7 @@ public final class SimulatedAkka {
     own.put("akka.scheduler.implementation", Timers.class.getName());
     own.put("akka.actor.provider", Provider.class.getName());
     own.put("akka.actor.serializers.herald-records", ObservedRecords.class.getName());
+    own.put("akka.actor.serializers.herald-messages", ObservedBatches.class.getName());
     own.put("akka.jvm-shutdown-hooks", false);
     own.put("akka.jvm-exit-on-fatal-error", false);
     own.put("akka.coordinated-shutdown.run-by-actor-system-terminate", false);
@@ -197,6 +202,46 @@ public final class SimulatedAkka {
           throw new AssertionError("Herald must not send " + message + " to another node");
         }
       };
+    }
+  }
+
+  /** Reports each compressed batch that is read. */
+  public static final class ObservedBatches extends GatheringSerializer {
+    private final MessagesAppended.Serializer real = new MessagesAppended.Serializer();
+    private final SimulatedNode node = SimulatedNode.starting();
+
+    @Override
+    public int identifier() {
+      return real.identifier();
+    }
+
+    @Override
+    public String manifest(Object event) {
+      return real.manifest(event);
+    }
+
+    @Override
+    public ByteBuffer[] toBuffers(Object event) {
+      return real.toBuffers(event);
+    }
+
+    @Override
+    public byte[] toBinary(Object event) {
+      return real.toBinary(event);
+    }
+
+    @Override
+    public Object fromBytes(byte[] array, int offset, int length, String manifest)
+        throws NotSerializableException {
+      if (manifest.endsWith(CompressedPayload.SUFFIX)) {
+        node.world.onCompressedBatch.run();
+      }
+      return real.fromBytes(array, offset, length, manifest);
+    }
+
+    @Override
+    public Object fromBinary(byte[] bytes, String manifest) throws NotSerializableException {
+      return real.fromBinary(bytes, manifest);
     }
   }
 

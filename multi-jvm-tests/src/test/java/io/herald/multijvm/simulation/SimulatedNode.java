@@ -112,6 +112,7 @@ public final class SimulatedNode {
       akka.put(store + "index-interval-bytes", random.oneOf(256, 64 << 10));
       akka.put(store + "roll-deleted-bytes", random.oneOf(1, 256) << 10);
       akka.put(store + "read-chunk-bytes", random.oneOf(4, 256) << 10);
+      akka.put(store + "compress-from-bytes", (32 << 10) / world.scale);
       akka.put(store + "open-files-max", random.oneOf(8, 2048));
       akka.put("herald.remote.append-window-count", random.oneOf(2, 16_384));
       akka.put("herald.topic-idle-timeout", random.oneOf(100, 1000, 30_000) + "ms");

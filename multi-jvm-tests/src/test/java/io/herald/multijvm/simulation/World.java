@@ -27,6 +27,9 @@ public final class World {
   /** Receives each record of a topic, manifest or cursor just before it is written. */
   public Consumer<Object> onStored = record -> {};
 
+  /** Runs when a node has read a batch that a leader had compressed. */
+  public Runnable onCompressedBatch = () -> {};
+
   /** Returns the record to store instead, which must have the same class. */
   public UnaryOperator<Object> beforeStoring = record -> record;
 

@@ -18,6 +18,9 @@ public final class StoredText {
   private static final ByteBuffer FRAME = ByteBuffer.allocateDirect(FrameCodec.STORED_BYTES_MAX);
   private static final ByteBuffer PLAIN = ByteBuffer.allocateDirect(FrameCodec.PLAIN_BYTES_MAX);
 
+  private static final String BATCH = "MessagesAppended" + CompressedPayload.SUFFIX;
+  private static final int PAYLOAD_SIZE_BEFORE_MANIFEST = 36;
+
   private static final String RAFT_MAGIC = "RaftLog1";
 
   /** A proposal's term and number, which precede its compressed changes. */
@@ -40,7 +43,34 @@ public final class StoredText {
         copied = at + size;
       }
     }
+    return withBatches(text.append(stored, copied, bytes.length).toString());
+  }
+
+  /** Replaces each intact compressed batch by its content. */
+  private static String withBatches(String stored) {
+    byte[] bytes = stored.getBytes(ISO_8859_1);
+    StringBuilder text = new StringBuilder();
+    int copied = 0;
+    int at = stored.indexOf(BATCH, LogRecord.Header.BYTES);
+    for (; at >= 0; at = stored.indexOf(BATCH, Math.max(copied, at + 1))) {
+      int size = ByteBuffer.wrap(bytes).getInt(at - PAYLOAD_SIZE_BEFORE_MANIFEST);
+      int start = at + BATCH.length();
+      byte[] batch =
+          size > 0 && size <= bytes.length - start ? decompressed(bytes, start, size) : null;
+      if (batch != null) {
+        text.append(stored, copied, start).append(new String(batch, ISO_8859_1));
+        copied = start + size;
+      }
+    }
     return text.append(stored, copied, bytes.length).toString();
+  }
+
+  private static byte[] decompressed(byte[] bytes, int start, int size) {
+    try {
+      return CompressedPayload.decompress(bytes, start, size);
+    } catch (IOException torn) {
+      return null;
+    }
   }
 
   /** The decompressed proposals in a segment of a Raft log. */

@@ -51,6 +51,11 @@ public interface Compression {
    */
   OptionalLong diskBytes(String persistenceId);
 
+  /** The space that an open segment with so many bytes of messages takes on this node. */
+  default long openDiskBytes(String persistenceId, long messageBytes) {
+    return messageBytes;
+  }
+
   /** Whether compression may soon free space: there is work, and the last attempt did not fail. */
   boolean isPending();
 

@@ -139,6 +139,11 @@ public final class Compressor implements Compression {
     return size(persistenceId).stream().mapToLong(LogCompression.Size::bytes).findAny();
   }
 
+  @Override
+  public long openDiskBytes(String persistenceId, long messageBytes) {
+    return Math.min(messageBytes, store.singleFileBytes(persistenceId).orElse(messageBytes));
+  }
+
   /** Empty unless the log is sealed and has been measured. */
   private Optional<LogCompression.Size> size(String persistenceId) {
     return sealedSizes.getOrDefault(persistenceId, Optional.empty());

@@ -22,6 +22,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -136,6 +137,8 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
       if (replication.isEmpty()) {
         checkHasJournal(data);
         RestoreMark.forgetPoint(data.path());
+      } else if (FrameCodec.failure().isPresent()) { // it could not read what its leaders write
+        throw new IOException("a replica needs zstd, but it " + FrameCodec.failure().get());
       }
       for (Path directory :
           List.of(data.journal(), data.commit(), data.snapshots(), data.trash())) {
@@ -490,6 +493,16 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
   }
 
   /**
+   * Like {@link #write}, but a leader compresses the events for all replicas. A single node leaves
+   * that to the {@link Compressor}, which no publisher waits for.
+   */
+  CompletableFuture<Done> writeCompressed(LogRecord.Batch batch) {
+    return replication.isEmpty()
+        ? writeHere(batch, durability)
+        : replication.get().replicateCompressed(batch.persistenceId(), StoreChange.write(batch));
+  }
+
+  /**
    * Applies a change delivered by {@link Replication}. Changes to one persistence ID are applied in
    * call order. The bytes must not be modified until the returned future completes.
    */
@@ -816,6 +829,15 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
           }
         });
     return highest;
+  }
+
+  /** The size of an open log that has a single file; empty for any other log. Does not block. */
+  OptionalLong singleFileBytes(String persistenceId) {
+    LogSlot slot = slots.get(persistenceId);
+    EventLog.View view = slot != null && slot.isOpen() ? slot.opening().join().view() : null;
+    return view == null || view.files().size() != 1
+        ? OptionalLong.empty()
+        : OptionalLong.of(view.end());
   }
 
   private static long highestSequenceNr(LogSlot slot) {

@@ -29,6 +29,15 @@ public interface EventWriter {
    */
   CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event);
 
+  /**
+   * Like {@link #write}, but the replicated store may keep a large event as a {@link
+   * CompressedPayload}. That needs data format 9, and a serializer that reads it.
+   */
+  default CompletableFuture<Done> writeCompressed(
+      String persistenceId, long sequenceNr, Object event) {
+    return write(persistenceId, sequenceNr, event);
+  }
+
   /** Stores the state after all events up to a sequence number. */
   CompletableFuture<Done> saveSnapshot(String persistenceId, long sequenceNr, Object state);
 
@@ -77,16 +86,31 @@ public interface EventWriter {
   final class Embedded implements EventWriter {
     private final EmbeddedStore store;
     private final LogRecord.Converter converter;
+    private final long compressFromBytes;
 
     private Embedded(ActorSystem<?> system) {
       this.store = EmbeddedStore.of(system);
       this.converter = new LogRecord.Converter((ExtendedActorSystem) Adapter.toClassic(system));
+      this.compressFromBytes =
+          system.settings().config().getBytes("herald.embedded-store.compress-from-bytes");
     }
 
     @Override
     public CompletableFuture<Done> write(String persistenceId, long sequenceNr, Object event) {
-      List<LogRecord> records = List.of(record(sequenceNr, event));
-      return store.write(new LogRecord.Batch(persistenceId, List.of(records)), store.durability());
+      return store.write(batch(persistenceId, sequenceNr, event), store.durability());
+    }
+
+    @Override
+    public CompletableFuture<Done> writeCompressed(
+        String persistenceId, long sequenceNr, Object event) {
+      LogRecord.Batch batch = batch(persistenceId, sequenceNr, event);
+      return batch.recordBytes() < compressFromBytes
+          ? store.write(batch, store.durability())
+          : store.writeCompressed(batch);
+    }
+
+    private LogRecord.Batch batch(String persistenceId, long sequenceNr, Object event) {
+      return new LogRecord.Batch(persistenceId, List.of(List.of(record(sequenceNr, event))));
     }
 
     @Override

@@ -7,9 +7,9 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 
 /**
- * Compresses the frames of a {@link CompressedFile} with zstd. The library may be absent or unable
- * to load its native code, so only a nested class refers to it. Buffers must be direct, unless a
- * method says otherwise.
+ * Compresses the frames of files, backups and payloads with zstd. The library may be absent or
+ * unable to load its native code, so only a nested class refers to it. Buffers must be direct,
+ * unless a method says otherwise.
  */
 final class FrameCodec {
   static final int PLAIN_BYTES_MAX = 256 * 1024;
@@ -35,6 +35,11 @@ final class FrameCodec {
     }
   }
 
+  /** An upper bound on the size of the frame for an original of any size. */
+  static int storedBytesMax(int bytes) {
+    return bytes + bytes / 128 + 64;
+  }
+
   /** Why zstd cannot be used in this process, and what to do about it; usually empty. */
   static Optional<String> failure() {
     return FAILURE;
@@ -56,17 +61,17 @@ final class FrameCodec {
   }
 
   /**
-   * Compresses the start of an array into another, from an offset on, and returns the size. Without
-   * the library, it does nothing and returns {@code bytes}.
+   * Compresses a heap buffer into an array, from an offset on, and returns the size. Without the
+   * library, it does nothing and returns the size of the source.
    */
-  static int compress(byte[] source, int bytes, byte[] target, int offset) {
-    return FAILURE.isPresent() ? bytes : Library.compress(source, bytes, target, offset);
+  static int compress(ByteBuffer source, byte[] target, int offset) {
+    return FAILURE.isPresent() ? source.remaining() : Library.compress(source, target, offset);
   }
 
-  /** Decompresses a frame in a heap buffer, whose original has this size. */
-  static byte[] decompress(ByteBuffer source, int bytes) throws IOException {
+  /** Decompresses a frame in a heap buffer. It must fill the array exactly, from an offset on. */
+  static void decompress(ByteBuffer source, byte[] target, int offset) throws IOException {
     checkLoaded();
-    return Library.decompress(source, bytes);
+    Library.decompress(source, target, offset);
   }
 
   private static void checkLoaded() throws IOException {
@@ -88,18 +93,24 @@ final class FrameCodec {
       var unused = Zstd.compress(target, source, LEVEL);
     }
 
-    static int compress(byte[] source, int bytes, byte[] target, int offset) {
+    static int compress(ByteBuffer source, byte[] target, int offset) {
+      int from = source.arrayOffset() + source.position();
+      int room = target.length - offset;
       return (int)
-          Zstd.compressByteArray(target, offset, target.length - offset, source, 0, bytes, LEVEL);
+          Zstd.compressByteArray(
+              target, offset, room, source.array(), from, source.remaining(), LEVEL);
     }
 
-    static byte[] decompress(ByteBuffer source, int bytes) throws IOException {
-      var target = new byte[bytes];
-      int offset = source.arrayOffset() + source.position();
+    static void decompress(ByteBuffer source, byte[] target, int offset) throws IOException {
+      int from = source.arrayOffset() + source.position();
+      int bytes = target.length - offset;
       try {
-        var unused =
-            Zstd.decompressByteArray(target, 0, bytes, source.array(), offset, source.remaining());
-        return target;
+        long found =
+            Zstd.decompressByteArray(
+                target, offset, bytes, source.array(), from, source.remaining());
+        if (found != bytes) {
+          throw new IOException("a block has %d bytes instead of %d".formatted(found, bytes));
+        }
       } catch (ZstdException e) {
         throw new IOException("cannot decompress a block: " + e.getMessage(), e);
       }

@@ -190,7 +190,7 @@ public final class LogBundleReader {
       openNextPart();
     }
     if (records != null) {
-      readChunk(header -> target.addEvent(header, records.body()));
+      readChunk(target::addEvent);
     }
     return records != null || table.hasRemaining();
   }
@@ -243,20 +243,20 @@ public final class LogBundleReader {
   private void readChunk(List<EventEnvelope> events) throws IOException {
     LogRecord.Converter.Decoder decoder = converter.decoder();
     readChunk(
-        header ->
+        (header, body) ->
             events.add(
                 new EventEnvelope(
                     Offset.sequence(header.sequenceNr()),
                     persistenceId,
                     header.sequenceNr(),
-                    decoder.payload(header, records.body()),
+                    decoder.payload(header, body),
                     header.timestamp(),
                     decoder.metadata())));
   }
 
-  /** Receives the header of the current record. */
+  /** Receives the current record. */
   private interface Sink {
-    void accept(LogRecord.Header header) throws IOException;
+    void accept(LogRecord.Header header, ByteBuffer body) throws IOException;
   }
 
   private void readChunk(Sink sink) throws IOException {
@@ -268,8 +268,9 @@ public final class LogBundleReader {
           return;
         }
         if (header.sequenceNr() >= fromSequenceNr && !header.isFiller()) {
-          bytes += header.recordBytes();
-          sink.accept(header);
+          ByteBuffer body = records.body();
+          bytes += (long) header.recordBytes() + CompressedPayload.growthBytes(header, body);
+          sink.accept(header, body);
         }
         if (header.sequenceNr() >= toSequenceNr) { // stop now: the next record may be damaged
           records = null;

@@ -245,6 +245,8 @@ final class LogReader {
       if (found == RecordScanner.Found.DAMAGE) {
         reportDamage(scanner);
       } else if (isWanted) {
+        // A chunk is limited by the memory that its events take once they are decoded.
+        until -= isIntact ? CompressedPayload.growthBytes(scanner.header(), scanner.body()) : 0;
         take(scanner, isIntact, sink);
       }
       position = scanner.nextPosition();

@@ -18,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
@@ -135,6 +136,24 @@ final class LogRecord {
 
   int recordBytes() {
     return header.recordBytes();
+  }
+
+  /**
+   * This record with a {@link CompressedPayload}; empty if that is not worth it. Only for a record
+   * that was decoded from a heap buffer.
+   */
+  Optional<LogRecord> compressed() {
+    var renamed = new Names(CompressedPayload.manifest(names[0]), names[1], names[2], names[3]);
+    return CompressedPayload.compress(payload[0])
+        .map(
+            stored ->
+                new LogRecord(
+                    header.sequenceNr(),
+                    header.timestamp(),
+                    header.remaining(),
+                    header.serializerId(),
+                    renamed,
+                    new ByteBuffer[] {stored}));
   }
 
   /** Writes the record. {@code remaining} more records follow in the same atomic write. */

@@ -73,7 +73,7 @@ public final class RecordBlocks {
     private void endBlock() {
       int bytes = original.position();
       if (bytes > 0) {
-        int size = FrameCodec.compress(original.array(), bytes, stored.array(), HEADER_BYTES);
+        int size = FrameCodec.compress(original.slice(0, bytes), stored.array(), HEADER_BYTES);
         stored.putInt(0, bytes).putInt(Integer.BYTES, Math.min(size, bytes));
         blocks.write(stored.array(), 0, HEADER_BYTES + (size < bytes ? size : 0));
         blocks.write(original.array(), 0, size < bytes ? 0 : bytes);
@@ -164,7 +164,12 @@ public final class RecordBlocks {
       }
       ByteBuffer stored = blocks.slice(blocks.position(), size);
       blocks.position(blocks.position() + size);
-      return size == bytes ? stored : ByteBuffer.wrap(FrameCodec.decompress(stored, bytes));
+      if (size == bytes) {
+        return stored;
+      }
+      var original = new byte[bytes];
+      FrameCodec.decompress(stored, original, 0);
+      return ByteBuffer.wrap(original);
     }
   }
 }

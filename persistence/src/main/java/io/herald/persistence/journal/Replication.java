@@ -20,6 +20,14 @@ public interface Replication {
    */
   CompletableFuture<Done> replicate(String persistenceId, ByteBuffer change);
 
+  /**
+   * Like {@link #replicate}, but passes a write through {@link StoreChange#compress} on another
+   * thread first. The write has its place in the order of changes when this method returns.
+   */
+  default CompletableFuture<Done> replicateCompressed(String persistenceId, ByteBuffer write) {
+    return replicate(persistenceId, write);
+  }
+
   /** The largest change to a persistence ID that all nodes currently accept, in bytes. */
   default int changeBytesMax(String persistenceId) {
     return Integer.MAX_VALUE;

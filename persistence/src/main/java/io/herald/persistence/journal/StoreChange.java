@@ -58,6 +58,20 @@ public final class StoreChange {
     return change.flip();
   }
 
+  /**
+   * A write whose events are compressed where that is worth it. Does not consume the buffer, and
+   * never returns a larger one.
+   */
+  public static ByteBuffer compress(ByteBuffer write) {
+    ByteBuffer rest = write.duplicate().position(write.position() + 1);
+    String id = id(rest);
+    int bytes = rest.remaining();
+    List<LogRecord> events =
+        events(rest).stream().map(event -> event.compressed().orElse(event)).toList();
+    var batch = new LogRecord.Batch(id, List.of(events));
+    return batch.recordBytes() < bytes ? write(batch) : write;
+  }
+
   static ByteBuffer saveSnapshot(String persistenceId, LogRecord state, long timestamp) {
     ByteBuffer change =
         start(SAVE_SNAPSHOT, persistenceId, Long.BYTES + state.recordBytes()).putLong(timestamp);

@@ -1,5 +1,6 @@
 package io.herald.persistence.partition;
 
+import io.herald.persistence.journal.CompressedPayload;
 import io.herald.persistence.journal.GatheringSerializer;
 import io.herald.persistence.serialization.Codec.VarintReader;
 import io.herald.persistence.serialization.Codec.VarintWriter;
@@ -15,6 +16,7 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PartitionKeys;
 import io.herald.protocol.name.ChannelName;
+import java.io.IOException;
 import java.io.NotSerializableException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
@@ -150,6 +152,15 @@ public record SegmentState(
       return (long) MessageFrame.HEADER_BYTES * count + (long) DEFERRAL_BYTES * deferrals.size();
     }
 
+    private boolean isPacked() {
+      return framingBytes(batch.count(), batch.deferrals()) > FRAMING_BYTES_MAX;
+    }
+
+    /** A packed event is never compressed, because both expansions would multiply. */
+    public boolean isCompressible() {
+      return !isPacked();
+    }
+
     /** An upper bound for the stored size of an event that consists of one append, in bytes. */
     public static long bytesMax(int count, int bodyBytes, Deferrals deferrals, Headers headers) {
       long framing = framingBytes(count, deferrals);
@@ -193,6 +204,7 @@ public record SegmentState(
       public static final int IDENTIFIER = 1_414_105;
 
       private static final String MANIFEST = "MessagesAppended";
+      private static final String COMPRESSED = MANIFEST + CompressedPayload.SUFFIX;
       private static final int HEAD_BYTES = 20;
       private static final String PACKED = "MessagesPacked";
       private static final int PACKED_HEAD_BYTES = 32;
@@ -205,17 +217,13 @@ public record SegmentState(
 
       @Override
       public String manifest(Object event) {
-        return isPacked(((MessagesAppended) event).batch()) ? PACKED : MANIFEST;
-      }
-
-      private static boolean isPacked(MessageBatch batch) {
-        return framingBytes(batch.count(), batch.deferrals()) > FRAMING_BYTES_MAX;
+        return ((MessagesAppended) event).isPacked() ? PACKED : MANIFEST;
       }
 
       @Override
       public ByteBuffer[] toBuffers(Object event) {
         MessageBatch batch = ((MessagesAppended) event).batch();
-        if (isPacked(batch)) {
+        if (((MessagesAppended) event).isPacked()) {
           ByteBuffer bodies =
               ByteBuffer.allocate(
                   PackedMessages.bodiesBytes(batch.bytes(), batch.from(), batch.count()));
@@ -273,20 +281,43 @@ public record SegmentState(
       public Object fromBinary(byte[] bytes, String manifest) throws NotSerializableException {
         try {
           return fromBytes(bytes, 0, bytes.length, manifest);
-        } catch (IllegalArgumentException
-            | BufferUnderflowException
-            | NegativeArraySizeException broken) {
-          NotSerializableException failure =
-              new NotSerializableException("cannot read " + manifest + ": " + broken.getMessage());
-          failure.initCause(broken);
-          throw failure;
+        } catch (IllegalArgumentException | BufferUnderflowException broken) {
+          throw unreadable(manifest, broken);
         }
+      }
+
+      private static NotSerializableException unreadable(String manifest, Exception cause) {
+        NotSerializableException failure =
+            new NotSerializableException("cannot read " + manifest + ": " + cause.getMessage());
+        failure.initCause(cause);
+        return failure;
+      }
+
+      private static byte[] decompressed(byte[] array, int offset, int length)
+          throws NotSerializableException {
+        try {
+          return CompressedPayload.decompress(array, offset, length);
+        } catch (IOException broken) {
+          throw unreadable(COMPRESSED, broken);
+        }
+      }
+
+      /** Reads a number of items, and checks that they exist before anything is allocated. */
+      private static int count(ByteBuffer in, int itemBytes) {
+        int count = in.getInt();
+        if (count < 0 || count > in.remaining() / itemBytes) {
+          throw new IllegalArgumentException("the event is truncated");
+        }
+        return count;
       }
 
       @Override
       public Object fromBytes(byte[] array, int offset, int length, String manifest)
           throws NotSerializableException {
-        if (!manifest.equals(MANIFEST) && !manifest.equals(PACKED)) {
+        if (manifest.equals(COMPRESSED)) {
+          byte[] original = decompressed(array, offset, length);
+          return fromBytes(original, 0, original.length, MANIFEST);
+        } else if (!manifest.equals(MANIFEST) && !manifest.equals(PACKED)) {
           throw UnknownManifest.failure(manifest);
         }
         ByteBuffer in = ByteBuffer.wrap(array, offset, length);
@@ -295,7 +326,7 @@ public record SegmentState(
         if (manifest.equals(PACKED)) {
           return new MessagesAppended(unpacked(in, baseOffset, count));
         }
-        long[] offsets = new long[in.getInt()];
+        long[] offsets = new long[count(in, DEFERRAL_BYTES)];
         long[] dues = new long[offsets.length];
         for (int n = 0; n < offsets.length; n++) {
           offsets[n] = in.getLong();
@@ -311,7 +342,7 @@ public record SegmentState(
       private static MessageBatch unpacked(ByteBuffer in, long baseOffset, int count) {
         int partition = in.getInt();
         long timestampNanos = in.getLong();
-        byte[] runs = new byte[in.getInt()];
+        byte[] runs = new byte[count(in, 1)];
         in.get(runs);
         BatchMetadata metadata = metadata(in, baseOffset, count);
         byte[] frames = PackedMessages.readBodies(in, count);
@@ -321,12 +352,9 @@ public record SegmentState(
       }
 
       private static BatchMetadata metadata(ByteBuffer in, long baseOffset, int messages) {
-        int length = in.getInt();
+        int length = count(in, 1);
         if (length == 0) {
           return BatchMetadata.UNKNOWN;
-        }
-        if (length > in.remaining()) {
-          throw new IllegalArgumentException("the metadata is truncated");
         }
         byte[] bytes = new byte[length];
         in.get(bytes);

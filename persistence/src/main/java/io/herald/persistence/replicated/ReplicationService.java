@@ -659,6 +659,11 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   }
 
   @Override
+  public CompletableFuture<Done> replicateCompressed(String persistenceId, ByteBuffer write) {
+    return group(persistenceId).group().replicate(write, true);
+  }
+
+  @Override
   public int changeBytesMax(String persistenceId) {
     return group(persistenceId).group().queue().changeBytesMax();
   }

@@ -79,6 +79,26 @@ class MessagesSerializerTest {
     assertSame(((MessagesAppended) serializer.fromBinary(golden, MANIFEST)).batch(), batchOf());
   }
 
+  /** Only reading is fixed, because another release of zstd may write other bytes. */
+  @Test
+  void aCompressedBatchIsReadFromItsGoldenFile() throws IOException {
+    String manifest = "MessagesAppended+zstd";
+    byte[] golden = GoldenFile.bytes("partition", manifest);
+    assertSame(((MessagesAppended) serializer.fromBinary(golden, manifest)).batch(), batchOf());
+    assertThatThrownBy(() -> serializer.fromBinary(golden, "MessagesPacked+zstd"))
+        .hasCauseInstanceOf(LaterFormatException.class);
+    assertThat(new MessagesAppended(batch()).isCompressible()).isTrue();
+    assertThat(new MessagesAppended(manyShortMessages(43_000)).isCompressible()).isFalse();
+  }
+
+  @Test
+  void aHugeNumberOfDeferralsIsRejectedBeforeItIsAllocated() throws IOException {
+    byte[] bytes = GoldenFile.bytes("partition", MANIFEST);
+    ByteBuffer.wrap(bytes).putInt(12, Integer.MAX_VALUE);
+    assertThatThrownBy(() -> serializer.fromBinary(bytes, MANIFEST))
+        .isInstanceOf(NotSerializableException.class);
+  }
+
   @Test
   void headersAndPartitionKeysRoundTrip() throws IOException {
     Headers json = Headers.ofFirst("{\"a\":\"ü\"}");

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.Done;
 import io.herald.common.format.LaterFormatException;
 import io.herald.config.Endpoint;
+import io.herald.persistence.journal.StoreChange;
 import io.herald.persistence.journal.StoreChanges;
 import io.herald.persistence.replicated.membership.Assignment;
 import io.herald.persistence.replicated.membership.ClusterMap;
@@ -44,6 +45,23 @@ class ProposalTest {
     assertThat(Proposal.bytes(entry)).isBetween(100_000, 101_000);
     assertThat(Proposal.purgedIds(entry)).containsExactly("purged");
     assertThat(applied(entry)).isEqualTo(changes);
+  }
+
+  @Test
+  void onlyACompressibleWriteReachesTheStoreCompressed() throws IOException {
+    ByteBuffer write = StoreChanges.write("kept", 1, new byte[100_000]);
+    var outcome = new CompletableFuture<Done>();
+    List<Proposal.Change> changes =
+        List.of(
+            new Proposal.Change(1, write, true, 0, outcome),
+            new Proposal.Change(2, write, false, 0, outcome));
+
+    List<ByteBuffer> stored = applied(new Proposal(TERM, changes).content());
+
+    assertThat(stored).containsExactly(StoreChange.compress(write), write);
+    assertThat(stored.get(0).remaining()).isLessThan(1000);
+    ByteBuffer alone = new Proposal(TERM, changes.subList(0, 1)).content();
+    assertThat(Proposal.bytes(alone)).isEqualTo(alone.limit());
   }
 
   @Test

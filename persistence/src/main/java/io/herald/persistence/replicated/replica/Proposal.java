@@ -27,8 +27,9 @@ import java.util.function.Function;
  * 16  changes: length 4, then a store change, a cluster map or a no-op; see {@link Lz4}
  * </pre>
  *
- * <p>The changes are compressed together, so the leader does that once for all followers and for
- * the Raft log. An entry without changes starts a new file of the Raft log on every replica.
+ * <p>The leader compresses once, for all followers and for the Raft log: large batches of messages
+ * by themselves, because replicas store them that way, and other changes together. An entry without
+ * changes starts a new file of the Raft log on every replica.
  */
 public final class Proposal {
   static final int HEADER_BYTES = 16;
@@ -42,12 +43,23 @@ public final class Proposal {
   private final long term;
   private final List<Change> changes;
   private final int bytes;
-  private ByteBuffer plain; // the uncompressed entry; null once content is set
-  private ByteBuffer content;
+  private ByteBuffer content; // null until it is needed
 
-  /** A change, and the future that completes when this node has applied it. */
+  /**
+   * A change, and the future that completes when this node has applied it.
+   *
+   * @param isCompressible whether it is a write for {@link StoreChange#compress}
+   */
   public record Change(
-      long number, ByteBuffer bytes, long sinceNanos, CompletableFuture<Done> outcome) {
+      long number,
+      ByteBuffer bytes,
+      boolean isCompressible,
+      long sinceNanos,
+      CompletableFuture<Done> outcome) {
+    public Change(long number, ByteBuffer bytes, long sinceNanos, CompletableFuture<Done> outcome) {
+      this(number, bytes, false, sinceNanos, outcome);
+    }
+
     int size() {
       return Integer.BYTES + bytes.remaining();
     }
@@ -57,11 +69,6 @@ public final class Proposal {
     this.term = term;
     this.changes = List.copyOf(changes);
     this.bytes = HEADER_BYTES + changes.stream().mapToInt(Change::size).sum();
-    this.plain = ByteBuffer.allocate(bytes).putLong(term).putLong(number());
-    for (Change change : changes) {
-      plain.putInt(change.bytes().remaining()).put(change.bytes().duplicate());
-    }
-    plain.flip();
   }
 
   public static long term(ByteBuffer entry) {
@@ -96,7 +103,7 @@ public final class Proposal {
     return entry.slice(HEADER_BYTES, entry.limit() - HEADER_BYTES);
   }
 
-  /** The size of a Raft log entry before compression. */
+  /** The size of a Raft log entry with its changes as the store receives them. */
   public static int bytes(ByteBuffer entry) {
     return entry.limit() < HEADER_BYTES
         ? entry.limit()
@@ -228,10 +235,28 @@ public final class Proposal {
   /** Compresses the entry lazily, so that threads that queue changes do not wait for that. */
   public synchronized ByteBuffer content() {
     if (content == null) {
-      content = Lz4.compress(body(plain)).map(this::withHeader).orElse(plain);
-      plain = null;
+      content = encode();
     }
     return content.duplicate();
+  }
+
+  private ByteBuffer encode() {
+    List<ByteBuffer> stored = new ArrayList<>(changes.size());
+    int entryBytes = HEADER_BYTES;
+    int compressedBytes = 0;
+    for (Change change : changes) {
+      ByteBuffer next =
+          change.isCompressible() ? StoreChange.compress(change.bytes()) : change.bytes();
+      stored.add(next);
+      entryBytes += Integer.BYTES + next.remaining();
+      compressedBytes += next.remaining() < change.bytes().remaining() ? next.remaining() : 0;
+    }
+    ByteBuffer entry = ByteBuffer.allocate(entryBytes).putLong(term).putLong(number());
+    stored.forEach(change -> entry.putInt(change.remaining()).put(change.duplicate()));
+    entry.flip();
+    return compressedBytes > entryBytes / 2
+        ? entry
+        : Lz4.compress(body(entry)).map(this::withHeader).orElse(entry);
   }
 
   private ByteBuffer withHeader(byte[] body) {

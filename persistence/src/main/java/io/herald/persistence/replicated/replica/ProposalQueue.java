@@ -71,13 +71,17 @@ public final class ProposalQueue {
 
   /** Completes when the change is committed and this node has applied it. */
   public CompletableFuture<Done> add(ByteBuffer bytes, long nowNanos) {
+    return add(bytes, false, nowNanos);
+  }
+
+  CompletableFuture<Done> add(ByteBuffer bytes, boolean isCompressible, long nowNanos) {
     Change change;
     synchronized (this) {
       if (term == 0) {
         return CompletableFuture.failedFuture(
             new IOException("this node is not the leader of Raft group " + group));
       }
-      change = new Change(++changes, bytes, nowNanos, new CompletableFuture<>());
+      change = new Change(++changes, bytes, isCompressible, nowNanos, new CompletableFuture<>());
       if (!isTooLarge(change)) {
         waiting.add(change);
         return change.outcome();

@@ -242,7 +242,11 @@ public final class ReplicaGroup {
 
   /** Completes when the change is committed and applied here; fails unless this node leads. */
   public CompletableFuture<Done> replicate(ByteBuffer change) {
-    CompletableFuture<Done> outcome = queue.add(change, NodeClock.monotonicNanos());
+    return replicate(change, false);
+  }
+
+  public CompletableFuture<Done> replicate(ByteBuffer change, boolean isCompressible) {
+    CompletableFuture<Done> outcome = queue.add(change, isCompressible, NodeClock.monotonicNanos());
     proposeLater();
     return outcome;
   }
