@@ -86,7 +86,9 @@ public sealed interface ConnectionMessage {
 
   record TopicOpened(TopicName topic) implements Message {}
 
-  record OpenFailed(TopicName topic, String reason) implements Message {}
+  /** A topic cannot be opened; {@code message} is the text for an NSQ client. */
+  record OpenFailed(TopicName topic, BrokerException.Reason reason, String message)
+      implements Message {}
 
   /** Partitions were added to a topic. Its consumers subscribe to the new ones. */
   record TopicExpanded(TopicName topic, TopicSpec spec) implements Message {}
@@ -183,7 +185,8 @@ public sealed interface ConnectionMessage {
 
   /**
    * The channel's confirmation that a ready count, sent as {@link Settlement#READY_ANSWERED}, is in
-   * effect. All deliveries under the previous ready count arrive before this message.
+   * effect. All deliveries under the previous ready count arrive before this message. An HTTP
+   * consumer also gets it unasked, when its last message in the partition has been settled.
    *
    * @param inFlight the channel's count of this partition's messages in flight to the client
    * @param moreWaits whether messages are waiting because no consumer has capacity. If false,

@@ -852,7 +852,7 @@ final class ConnectionSession {
       publishing.resume();
       execute();
     } else if (message instanceof OpenFailed failed) {
-      publishing.openFailed(failed.topic(), failed.reason());
+      publishing.openFailed(failed);
       execute();
     } else {
       onRareMessage(message);

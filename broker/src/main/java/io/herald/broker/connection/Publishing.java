@@ -4,6 +4,7 @@ import akka.actor.typed.ActorRef;
 import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
+import io.herald.broker.api.ConnectionMessage.OpenFailed;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicDirectory;
@@ -451,20 +452,25 @@ final class Publishing {
   }
 
   /** Fails all publishes that are waiting for a topic that cannot be opened. */
-  void openFailed(TopicName topic, String reason) {
-    unblock(topic);
-    sender.openFailed(topic, BrokerException.notStored(reason));
-    if (blocked != null && blocked.topic().equals(topic)) {
-      rejectBlocked(reason);
+  void openFailed(OpenFailed failed) {
+    unblock(failed.topic());
+    sender.openFailed(failed.topic(), BrokerException.notStored(failed.message()));
+    if (blocked == null || !blocked.topic().equals(failed.topic())) {
+      return;
+    }
+    if (blocked.options().cancels() && failed.reason() == BrokerException.Reason.TOPIC_NOT_FOUND) {
+      rejectBlocked(ErrorCode.E_TOPIC_NOT_EXIST, Reason.NOT_FOUND, failed.message());
+    } else {
+      rejectBlocked(failed.message());
     }
   }
 
-  private void rejectBlocked(String reason) {
-    if (blocked.options().cancels() && reason.equals(BrokerException.noTopic().getMessage())) {
-      reject(blocked, ErrorCode.E_TOPIC_NOT_EXIST, Reason.NOT_FOUND, reason);
-    } else {
-      reject(blocked, Reason.UNAVAILABLE, reason);
-    }
+  private void rejectBlocked(String why) {
+    rejectBlocked(blocked.failure(), Reason.UNAVAILABLE, why);
+  }
+
+  private void rejectBlocked(ErrorCode code, Reason reason, String why) {
+    reject(blocked, code, reason, why);
     blocked = null;
     ticksWaited = 0;
     throttle.release();

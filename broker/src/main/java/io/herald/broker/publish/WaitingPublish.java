@@ -83,7 +83,7 @@ public final class WaitingPublish extends AbstractOnMessageBehavior<Object>
     } else if (message instanceof ConnectionMessage.TopicOpened opened) {
       sender.opened(opened.topic());
     } else if (message instanceof ConnectionMessage.OpenFailed failed) {
-      reject(failed.reason());
+      reject(failed.message());
     } else if (message instanceof Tick) {
       onTick();
     } else {

@@ -13,6 +13,7 @@ import io.herald.broker.api.ConnectionMessage;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.ClientAuth;
 import io.herald.protocol.name.TopicName;
 import java.util.Optional;
@@ -52,7 +53,7 @@ class AuthenticationTest extends AuthFixture {
     SessionFixture client = authed();
     client.send(pub("orders", "a"));
     client.session.received(
-        new ConnectionMessage.OpenFailed(new TopicName("orders"), "cannot write /data/other"));
+        new ConnectionMessage.OpenFailed(new TopicName("orders"), BrokerException.Reason.NOT_STORED, "cannot write /data/other"));
     assertThat(client.frames()).singleElement().asString().endsWith("cannot write ...");
   }
 

@@ -21,7 +21,9 @@ import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
@@ -428,9 +430,24 @@ class PublishingTest {
     Append append = client.append();
     says(new TopicGone(append.token()));
     client.send(pub("orders", "2"));
-    says(new OpenFailed(ORDERS, "exiting"));
+    says(new OpenFailed(ORDERS, BrokerException.Reason.EXITING, "exiting"));
     assertThat(client.frames()).containsExactly("E_PUB_FAILED exiting");
     assertThat(client.session.isClosing()).isTrue();
+  }
+
+  @Test
+  void aCancellationRecognizesAMissingTopicByTheReasonAndNotByTheText() {
+    TopicName missing = new TopicName("missing");
+    client.directory.usesFormat(() -> DataFormat.NEWEST);
+    client.send(pub("missing key=k cancel=true", ""));
+    says(new OpenFailed(missing, BrokerException.Reason.TOPIC_NOT_FOUND, "it is gone"));
+    assertThat(client.frames()).containsExactly("E_TOPIC_NOT_EXIST it is gone");
+
+    connect();
+    client.directory.usesFormat(() -> DataFormat.NEWEST);
+    client.send(pub("missing key=k cancel=true", ""));
+    says(new OpenFailed(missing, BrokerException.Reason.NOT_STORED, "no such topic"));
+    assertThat(client.frames()).containsExactly("E_PUB_FAILED no such topic");
   }
 
   @Test
