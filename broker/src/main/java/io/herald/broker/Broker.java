@@ -29,7 +29,8 @@ import java.util.concurrent.CompletionStage;
 public interface Broker {
 
   /**
-   * Publishes messages in order. Creates the topic if it does not exist.
+   * Publishes messages in order. Creates the topic if it does not exist. The result may complete on
+   * an event loop, so callbacks must move blocking or expensive work to another thread.
    *
    * @param key partition key, which is stored with the messages. Messages with the same key go to
    *     the same partition. If empty, an ordered topic uses its first partition, and other topics
@@ -45,10 +46,7 @@ public interface Broker {
       PublishMetadata metadata,
       Cancellation cancellation);
 
-  /**
-   * Publishes already framed messages without a key. The result may complete on an event loop, so
-   * callbacks must move blocking or expensive work to another thread.
-   */
+  /** Publishes already framed messages without a key. This may also complete on an event loop. */
   CompletionStage<Published> publish(
       TopicName topic, FramedMessages messages, Cancellation cancellation);
 

@@ -145,6 +145,7 @@ public final class LocalBroker implements Broker {
   private final LoadMeter meter;
   private final ActorRef<TopicsProtocol.Command> topics;
   private final TopicRequests topicRequests;
+  private final PolledConsumer.Shared polls;
   private final Publisher publisher;
   private final Publisher loopPublisher;
   private volatile int storedAtStart; // the number of stored topics
@@ -196,6 +197,7 @@ public final class LocalBroker implements Broker {
         Topics.create(shared, shards, settings.cluster().defaultPartitions(), connections::tellAll);
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
     directory.openedBy(topics);
+    this.polls = new PolledConsumer.Shared(settings.broker(), connections, directory, topics);
     this.topicRequests =
         new TopicRequests(
             system, topics, Timeouts.BROKER_REQUEST, Timeouts.BROKER_CHANGE, this::unhealthyReason);
@@ -605,7 +607,7 @@ public final class LocalBroker implements Broker {
       return publishMarker(topic, key, FramedMessages.of(bodies, 0, metadata), cancellation);
     }
     PublishMetadata keyed = metadata.with(metadata.headers().withKey(key, bodies.size()));
-    return publisher.publish(
+    return loopPublisher.publish(
         topic,
         key,
         PartitionChoice.ANY,
@@ -699,9 +701,7 @@ public final class LocalBroker implements Broker {
     CompletableFuture<List<Received>> answer = new CompletableFuture<>();
     TopicStats topic = stats.topics().get(request.topic());
     int partitions = topic == null ? 0 : topic.parts().size();
-    Behavior<Object> consumer =
-        PolledConsumer.create(
-            settings.broker(), connections, directory, topics, request, partitions, answer);
+    Behavior<Object> consumer = PolledConsumer.create(polls, request, partitions, answer);
     system.systemActorOf(consumer, RandomName.of("herald-polled-"), ON_LOOP);
     return answer;
   }

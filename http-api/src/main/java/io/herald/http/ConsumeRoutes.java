@@ -24,6 +24,7 @@ import io.herald.broker.request.Settlement;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
+import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
@@ -47,16 +48,18 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.StringTokenizer;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * Consuming over HTTP: one request receives messages, and later requests to any node finish,
@@ -87,6 +90,15 @@ record ConsumeRoutes(Broker broker) {
   private static final long RECIPIENT_BYTES = 1200;
 
   private static final long ID_BYTES = 64;
+
+  /** The characters between receipts: commas and ASCII white space. */
+  private static final String SEPARATORS = ", \t\n\013\f\r";
+
+  /** The approximate size of a message's JSON, without its body and headers. */
+  private static final long MESSAGE_BYTES = 256;
+
+  /** The largest response that is quick enough to encode on an event loop. */
+  private static final long QUICK_RESPONSE_BYTES = 32 << 10;
 
   /** {@code POST /channel/receive}. */
   record Messages(TopicName topic, ChannelName channel, List<Message> messages) {}
@@ -230,6 +242,7 @@ record ConsumeRoutes(Broker broker) {
             wait,
             query.duration("timeout", SHORTEST, Duration.ofDays(365)),
             client(exchange),
+            exchange.hasNoConnection(),
             responded);
     HttpClientStats connection = exchange.client(broker.stats());
     connection.consumes(topic, channel);
@@ -239,12 +252,22 @@ record ConsumeRoutes(Broker broker) {
     exchange.cancellation().during(received, until, cancel);
     return exchange
         .whileAuthorized(received, cancel)
-        .thenApplyAsync(
-            taken ->
-                Responses.json(
-                    new Messages(topic, channel, taken.stream().map(Message::of).toList())),
-            exchange.runtime().executor())
+        .thenCompose(taken -> response(exchange, request, taken))
         .whenComplete((response, failure) -> responded.complete(null));
+  }
+
+  private static CompletionStage<HttpResponse> response(
+      Exchange exchange, ReceiveRequest request, List<Received> taken) {
+    long bytes = 0;
+    for (Received each : taken) {
+      bytes += MESSAGE_BYTES + each.body().length + each.headers().length();
+    }
+    return CompletableFuture.supplyAsync(
+        () ->
+            Responses.json(
+                new Messages(
+                    request.topic(), request.channel(), taken.stream().map(Message::of).toList())),
+        bytes <= QUICK_RESPONSE_BYTES ? exchange.quickSteps() : exchange.runtime().executor());
   }
 
   /** The entry for this caller in the channel's client list. */
@@ -349,14 +372,18 @@ record ConsumeRoutes(Broker broker) {
     return exchange
         .body(BODY_BYTES_MAX, new HttpError(413, "BODY_TOO_BIG"))
         .thenCompose(
-            body -> // parsed twice, so that only the raw body is retained while waiting for memory
-            exchange.withMemory(
-                    heapBytes(idsOf(exchange.query(), body)) + body.length,
-                    () -> settle(topic, channel, idsOf(exchange.query(), body), requests)))
+            body -> {
+              Map<Recipient, List<Long>> ids = idsOf(exchange.query(), body);
+              long bytes = heapBytes(ids) + body.length;
+              return bytes <= ClientMemory.SMALL_BYTES
+                  ? settle(topic, channel, ids, requests)
+                  : exchange.withMemory( // only the raw body is retained while this waits
+                      bytes, () -> settle(topic, channel, idsOf(exchange.query(), body), requests));
+            })
         .thenApplyAsync(
             outcome ->
                 ifAny(outcome, "no message with this receipt is in flight to an HTTP consumer"),
-            exchange.runtime().executor());
+            exchange.quickSteps());
   }
 
   private CompletionStage<Outcome> settle(
@@ -407,12 +434,16 @@ record ConsumeRoutes(Broker broker) {
   /** The message IDs from the receipts in the query and the body. */
   private static Map<Recipient, List<Long>> idsOf(QueryParameters query, byte[] body) {
     Map<Recipient, List<Long>> ids = new HashMap<>();
-    Stream.concat(
-            query.all("receipt").stream(), Stream.of(new String(body, StandardCharsets.UTF_8)))
-        .flatMap(text -> Stream.of(text.split("[\\s,]+")))
-        .filter(text -> !text.isEmpty())
-        .distinct()
-        .forEach(receipt -> add(receipt, ids));
+    String all =
+        String.join(",", query.all("receipt")) + "," + new String(body, StandardCharsets.UTF_8);
+    Set<String> seen = new HashSet<>();
+    for (StringTokenizer receipts = new StringTokenizer(all, SEPARATORS);
+        receipts.hasMoreTokens(); ) {
+      String receipt = receipts.nextToken();
+      if (seen.add(receipt)) {
+        add(receipt, ids);
+      }
+    }
     if (ids.isEmpty()) {
       throw HttpError.invalid(
           "receipt: missing; add receipt=RECEIPT, or send receipts as the body");

@@ -113,6 +113,18 @@ public final class NsqdRoutes implements HttpSite {
       "all nodes share this topic, so it cannot be removed from just the tombstoned node;"
           + " to delete it everywhere, delete it on the lookup port first";
 
+  /** The routes that clients call once for every few messages. */
+  private static final Set<String> FREQUENT =
+      Set.of(
+          "/pub",
+          "/pub_ext",
+          "/mpub",
+          "/message/cancel",
+          "/channel/receive",
+          "/channel/finish",
+          "/channel/requeue",
+          "/channel/touch");
+
   private final HttpRuntime runtime;
   private final Broker broker;
   private final LookupRegistry lookup;
@@ -141,9 +153,7 @@ public final class NsqdRoutes implements HttpSite {
     this.settings = settings.settings().broker();
     this.node = node;
     this.fastPath =
-        gate.isOpen()
-            ? Optional.of(new FastPath(broker, this.settings, runtime.memory()))
-            : Optional.empty();
+        Optional.of(new FastPath(broker, this.settings, runtime.memory(), gate.isOpen(), FREQUENT));
     this.routes = new Lazy<>(() -> routes(gate, settings, lookupds, status));
   }
 

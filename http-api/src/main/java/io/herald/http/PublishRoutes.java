@@ -87,7 +87,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
             exchange
                 .body(limits.maxMsgSize(), tooBig)
                 .thenCompose(body -> publish(exchange, body))
-                .thenApplyAsync(PublishRoutes::answer, runtime.executor()));
+                .thenApplyAsync(PublishRoutes::answer, exchange.quickSteps()));
   }
 
   record KeyCanceled(TopicName topic, String key) {}
@@ -358,7 +358,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
               .thenCompose(done -> intake.finish())
               .handleAsync(
                   (done, failure) -> withSkipped(answer(intake, failure), intake.splitter),
-                  runtime.executor());
+                  exchange.quickSteps());
         });
   }
 

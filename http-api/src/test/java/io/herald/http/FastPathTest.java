@@ -9,6 +9,7 @@ import io.herald.cluster.node.Rejections;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.Endpoint;
 import io.herald.http.server.RequestFramingTest;
+import io.herald.protocol.message.PublishMetadata;
 import io.herald.testkit.Await;
 import io.herald.testkit.Volume;
 import java.io.ByteArrayOutputStream;
@@ -22,18 +23,22 @@ import java.util.List;
 import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
+import java.util.zip.GZIPOutputStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
-/** Simple publishes take the fast path, which clients can detect only by its latency. */
+/**
+ * Publishes and HTTP consumers take the fast path, which clients can detect only by its latency.
+ */
 @Order(1)
 class FastPathTest {
   private static final String HOST = "Host: x\r\n";
   private static final String PUB = "POST /pub?topic=t HTTP/1.1\r\n" + HOST;
   private static final String MPUB = "POST /mpub?topic=t HTTP/1.1\r\n" + HOST;
+  private static final String GZIP = "Content-Encoding: gzip\r\n";
   private static final String SKIPPING = MPUB.replace("=t", "=t&skip_oversized=true");
   private static final String BINARY = "POST /mpub?topic=t&binary=true HTTP/1.1\r\n" + HOST;
 
@@ -160,6 +165,79 @@ class FastPathTest {
     }
   }
 
+  @Test
+  void optionsGetTheSameResponseOnBothPaths() throws IOException {
+    String options =
+        "once=a once= once=a&once=b once=%41%2b+ once=%ff once=%f once=a|b once=a;b once=a?/:@!$'()*,"
+            + " key=k&replace=true replace=true at=1800000000 at=2001-02-03T04:05:06+07:00 at=soon"
+            + " defer=1&at=1 header.a=b header.=b %6bey=k partition=0 partition=x cluster=false ext={}";
+    for (String option : options.split(" ", -1)) {
+      assertAlike(publish(PUB.replace("=t", "=t&" + option), "", "x"));
+      assertAlike(publish(MPUB.replace("=t", "=t&" + option), "", "x\ny"));
+    }
+    for (String header :
+        List.of(
+            "Herald-Key: a%20b",
+            "Herald-Delay: 1",
+            "X-Nsqext-Tenant:  shop ",
+            "Idempotency-Key: \"k\"\r\nIdempotency-Key: other",
+            "Authorization: Bearer x",
+            "Origin: http://elsewhere",
+            "Origin: http://x",
+            "Baggage: a=b",
+            "Ce-Id: 1",
+            "Content-Encoding: gzip",
+            "Content-Encoding: br",
+            "Content-Encoding: identity, ")) {
+      assertAlike(publish(PUB, header + "\r\n", "x"));
+    }
+    for (int size : new int[] {0, 1000, 1001, 100_000}) {
+      assertAlike(publish(PUB, GZIP, gzip("x".repeat(size))));
+      assertAlike(publish(MPUB, GZIP, gzip("x\n".repeat(size))));
+    }
+  }
+
+  @Test
+  void consumersGetTheSameResponseOnBothPaths() throws IOException {
+    for (String target :
+        List.of(
+            "receive?topic=t&channel=c",
+            "receive?topic=t&channel=c&max=0",
+            "receive?topic=t&channel=c&mux=1",
+            "receive?topic=t",
+            "finish?topic=t&channel=c",
+            "touch?topic=t&channel=c&receipt=" + "0".repeat(32),
+            "requeue?topic=t&channel=c&receipt=1")) {
+      String start = "POST /channel/" + target + " HTTP/1.1\r\n" + HOST;
+      assertAlike(start + "\r\n");
+      assertAlike(publish(start, "Connection: close\r\n", "0".repeat(32)));
+    }
+  }
+
+  @Test
+  void optionsAndConsumingDoNotLeaveTheFastPath() throws IOException {
+    String requests =
+        publish(PUB.replace("=t", "=t&once=a&key=k&replace=true&at=1"), "", "x")
+            + "POST /channel/receive?topic=t&channel=c HTTP/1.1\r\nHost: x\r\n\r\n"
+            + publish(PUB, "Traceparent: 00-1-2-01\r\nAuthorization: Bearer x\r\n", "x")
+            + publish(PUB, GZIP, gzip("x"))
+            + LAST;
+    answers(node.port(), requests); // the first request to a route may run elsewhere
+    forget();
+    answers(node.port(), requests);
+    assertThat(node.broker.publishes)
+        .hasSize(3)
+        .allSatisfy(publish -> assertThat(publish.thread()).matches("herald-http-[0-9-]+"));
+  }
+
+  private static String gzip(String body) throws IOException {
+    ByteArrayOutputStream compressed = new ByteArrayOutputStream();
+    try (GZIPOutputStream out = new GZIPOutputStream(compressed)) {
+      out.write(body.getBytes(ISO_8859_1));
+    }
+    return compressed.toString(ISO_8859_1);
+  }
+
   /** A proxy might parse these differently, which would allow request smuggling. */
   @Test
   void ambiguousFramingIsRejectedOnBothPathsAndLaterInputIsIgnored() throws IOException {
@@ -214,6 +292,7 @@ class FastPathTest {
         List.of(
             publish(PUB, "User-Agent: a\r\nAccept: */*\r\nConnection: keep-alive\r\n", "one"),
             publish(MPUB, "Content-Type: text/plain\r\nX-Request-Id: 7\r\n", "one\ntwo"),
+            publish(PUB.replace("=t", "=t&once=a%2Fb&key=k"), "Herald-Key: k\r\n", "one"),
             publish(BINARY, "", "\0\0\0\2\0\0\0\1a\0\0\0\2bc"));
     for (int i = 0; i < RANDOM_REQUESTS; i++) {
       byte[] request = right.get(i % right.size()).getBytes(ISO_8859_1);
@@ -262,6 +341,7 @@ class FastPathTest {
       node.broker.rejectPublish = rejection;
       assertAlike(publish(PUB, "", "x") + publish(PUB, "", "y"));
       assertAlike(publish(MPUB, "Connection: close\r\n", "x"));
+      assertAlike(publish(PUB, "Idempotency-Key: k\r\n", "x"));
     }
   }
 
@@ -349,9 +429,23 @@ class FastPathTest {
   private static void assertAlike(String odd) throws IOException {
     String request = odd + LAST;
     String shortWay = told(exchange(node.port(), request));
+    List<String> options = options();
     List<String> published = takePublished();
     assertThat(shortWay).as(request).isEqualTo(told(exchange(LONG_WAY, request)));
+    assertThat(options).as(request).isEqualTo(options());
     assertThat(published).as(request).isEqualTo(takePublished());
+  }
+
+  /** For each published message, what has been stored with it. */
+  private static List<String> options() {
+    List<String> all = new ArrayList<>();
+    for (MemoryBroker.Publish each : node.broker.publishes) {
+      PublishMetadata stored = each.metadata();
+      for (int n = 0; n < each.bodies().size(); n++) {
+        all.add(each.key() + stored.key() + stored.marks().isEmpty() + stored.headers().of(n));
+      }
+    }
+    return all;
   }
 
   private static List<String> takePublished() {

@@ -9,8 +9,10 @@ import io.herald.broker.stats.ClientConnection;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
 import io.herald.broker.stats.MetricsHistory;
+import io.herald.config.Endpoint;
 import io.herald.http.HttpProbe.Reply;
 import io.herald.http.route.RouteTable;
+import io.herald.http.server.HttpListener;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
@@ -18,6 +20,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,6 +56,36 @@ class HttpAuthTest {
     node.close();
     audit.close();
     all.close();
+  }
+
+  @Test
+  void aPublishIsCheckedAndAuditedAlikeWithAndWithoutTheFastPath() throws Exception {
+    HttpListener withoutFastPath =
+        node.server
+            .bind(new Endpoint("127.0.0.1", 0), request -> node.routes.handle(request))
+            .toCompletableFuture()
+            .get();
+    List<String> outcomes = publishAsEveryone(node.port());
+    assertThat(outcomes).isEqualTo(publishAsEveryone(withoutFastPath.port()));
+    assertThat(String.join("\n", outcomes)).contains("200 OK", "401 ", "403 ", "topic=other");
+  }
+
+  /** The responses, the audit log, and the publishers of the stored messages. */
+  private List<String> publishAsEveryone(int port) {
+    int logged = audit.lines().size();
+    node.broker.publishes.clear();
+    List<String> outcomes = new ArrayList<>();
+    for (String header :
+        List.of(callers.header("ops"), callers.header("orders"), callers.header("?"), "X-A: b")) {
+      for (String query : List.of("topic=orders", "topic=other", "topic=orders&topic=other")) {
+        Reply reply = new HttpProbe(port).send("POST", "/pub?" + query, new byte[1], header);
+        outcomes.add(reply.code() + " " + reply.text() + reply.headers().get("www-authenticate"));
+      }
+    }
+    audit.lines().stream().skip(logged).forEach(outcomes::add);
+    node.broker.publishes.forEach(
+        each -> outcomes.add(each.metadata().publisher().replaceAll(":[0-9]+", "")));
+    return outcomes;
   }
 
   @Test

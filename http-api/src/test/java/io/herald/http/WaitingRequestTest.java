@@ -19,7 +19,7 @@ class WaitingRequestTest {
   private final CompletableFuture<Published> outcome = new CompletableFuture<>();
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "&key=k"})
+  @ValueSource(strings = {"", "&key=k", "&cluster=false"})
   void aCloseCancelsIt(String options) throws Exception {
     publish(options).close();
     Await.until("it is canceled", () -> node.broker.latestCancellation.isCanceled());
@@ -27,7 +27,7 @@ class WaitingRequestTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"", "&key=k"})
+  @ValueSource(strings = {"", "&key=k", "&cluster=false"})
   void aHalfCloseDoesNot(String options) throws Exception {
     try (Socket client = publish(options)) {
       client.shutdownOutput();

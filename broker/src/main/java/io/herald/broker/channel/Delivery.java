@@ -755,7 +755,11 @@ final class Delivery {
     }
     Settlement settlement = new Settlement();
     settlement.add(kind, offset, argument);
-    return settle(outbox, settlement).isEmpty();
+    boolean isSettled = settle(outbox, settlement).isEmpty();
+    if (isSettled) {
+      outboxes.settledOverHttp(outbox);
+    }
+    return isSettled;
   }
 
   boolean isDenied(boolean lacksPermission) {

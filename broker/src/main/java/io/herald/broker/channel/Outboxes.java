@@ -169,6 +169,13 @@ final class Outboxes {
     asking.add(outbox);
   }
 
+  /** Tells an HTTP consumer, which sees no FINs, when the last of its messages has been settled. */
+  void settledOverHttp(Outbox outbox) {
+    if (outbox.consumer.isPolled() && ledger.inFlightCount(outbox.id) == 0) {
+      confirmLater(outbox);
+    }
+  }
+
   /** Whether {@link #confirmReadyCounts} has anyone to notify. */
   boolean isAnyInterested() {
     return !asking.isEmpty() || !listening.isEmpty();

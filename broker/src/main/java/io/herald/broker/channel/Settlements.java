@@ -108,6 +108,7 @@ final class Settlements {
     }
     outbox.stats.add(REQUEUED, 1);
     outboxes.publish(outbox);
+    outboxes.settledOverHttp(outbox);
     return true;
   }
 

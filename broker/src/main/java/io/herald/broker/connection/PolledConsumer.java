@@ -3,10 +3,10 @@ package io.herald.broker.connection;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
 import akka.actor.typed.PostStop;
-import akka.actor.typed.javadsl.AbstractBehavior;
+import akka.actor.typed.Signal;
+import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
-import akka.actor.typed.javadsl.Receive;
 import akka.actor.typed.javadsl.TimerScheduler;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage;
@@ -25,6 +25,7 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.ConnectionMemory.Part;
+import io.herald.broker.connection.IdlePolls.Idle;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Settlement;
@@ -50,6 +51,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 
 /**
  * Fetches messages from a channel for a connectionless client such as {@code curl}. The channel
@@ -58,19 +60,22 @@ import java.util.concurrent.atomic.AtomicReference;
  * <pre>
  * RECEIVING  waits for the first messages, or until the request times out
  * CLOSING    waits for the messages that the channels have already sent, then replies
- * SETTLING   waits until every message is finished, requeued or timed out, then stops
+ * SETTLING   waits until every message is finished, requeued or timed out, and then briefly for
+ *            the client's next request; see {@link IdlePolls}
  * </pre>
  *
  * <p>The reply therefore contains every in-flight message. The client can settle the messages
  * through any node, which contacts the channel ({@link
  * io.herald.broker.request.Change.SettleMessages}) rather than this actor. If this node dies, the
  * channel redelivers the messages, as it does when a connection closes.
+ *
+ * <p>Requests never share a subscription, because its ID is what limits a receipt to one delivery.
  */
-public final class PolledConsumer extends AbstractBehavior<Object> {
+public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   /** The tick interval of {@link ReadyShares}. */
   private static final Duration TICK_INTERVAL = Duration.ofMillis(100);
 
-  /** How long to wait after the first message for more from other partitions. */
+  /** The longest wait, after the first message, for partitions that may have more. */
   private static final Duration GATHER_TIME = Duration.ofMillis(20);
 
   /** How long to wait for the partitions to confirm RDY 0 before replying to the client. */
@@ -82,6 +87,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    */
   private static final Duration START_TIME = Timeouts.FAILOVER;
 
+  /** How often to look for timeouts. The first check also ends the wait for another request. */
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
   /** Heap usage of one polled consumer, including its state in the channel. */
@@ -93,12 +99,33 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   /** A message is in memory twice until the response is built: the original and its JSON. */
   private static final int COPIES = 2;
 
+  /** What the polled consumers of a node share. */
+  public static final class Shared {
+    private final BrokerSettings settings;
+    private final Connections connections;
+    private final TopicDirectory directory;
+    private final ActorRef<TopicsProtocol.Command> topics;
+    final IdlePolls idle = new IdlePolls();
+
+    public Shared(
+        BrokerSettings settings,
+        Connections connections,
+        TopicDirectory directory,
+        ActorRef<TopicsProtocol.Command> topics) {
+      this.settings = settings;
+      this.connections = connections;
+      this.directory = directory;
+      this.topics = topics;
+    }
+  }
+
   /**
    * A client's request.
    *
    * @param max the maximum number of messages, at least 1
    * @param maxWait how long to wait for the first message
    * @param messageTimeout when unfinished messages are redelivered; empty = the channel's setting
+   * @param isDisconnected whether the request's connection has been closed; must be thread-safe
    * @param responded completes when the response is built or has failed. Only then are the messages
    *     reported as written to the client, so channels cannot send faster than responses are
    *     encoded
@@ -110,6 +137,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       Duration maxWait,
       Optional<Duration> messageTimeout,
       ClientStats client,
+      BooleanSupplier isDisconnected,
       CompletionStage<?> responded) {}
 
   /**
@@ -171,24 +199,29 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     final ActorRef<ChannelProtocol.Command> channel;
     final long timeoutMillis;
     int unanswered;
+    int readyCount;
     int inFlight;
+    boolean mayHaveMore = true; // messages may be waiting there
     long unreportedBytes; // received, but not yet reported as written to the client
 
     Link(ActorRef<ChannelProtocol.Command> channel, long timeoutMillis) {
       this.timeoutMillis = timeoutMillis;
       this.channel = channel;
     }
+
+    /** Whether waiting would not bring more messages, except those that are yet to be published. */
+    boolean isExhausted() {
+      return !mayHaveMore || unreportedBytes > Subscriber.UNWRITTEN_BYTES_MAX;
+    }
   }
 
   private final TimerScheduler<Object> timers;
-  private final Connections connections;
+  private final Shared node;
   private final ClientMemory memory;
-  private final TopicDirectory directory;
   private final ReceiveRequest request;
   private CompletableFuture<List<Received>> answer;
   private final long id;
   private final long timeoutMillis; // the client's or the node's, before the channel's settings
-  private final long nodeTimeoutMillisMax;
   private final int partitions;
   private final Map<Integer, Link> links = new HashMap<>(); // by partition
   private final ReadyShares shares = new ReadyShares(new Shares()); // used while RECEIVING
@@ -198,15 +231,17 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   private long countedBytes; // bytes currently charged to ClientMemory
   private boolean hasRequested; // whether the ready count was passed to ReadyShares
   private boolean hasResponded;
+  private boolean isGathering; // whether GATHER_TIME has begun
+  private boolean expectsSuccessor; // whether to stay subscribed once all messages are settled
+  private Optional<Idle> predecessor; // empty once it has been told to stop
+  private Optional<Idle> idle = Optional.empty(); // this consumer's entry in IdlePolls
+  private int rejoining; // partitions that may yet accept a subscription made by rejoin()
   private Phase phase = Phase.RECEIVING;
 
   private PolledConsumer(
       ActorContext<Object> context,
       TimerScheduler<Object> timers,
-      BrokerSettings settings,
-      Connections connections,
-      TopicDirectory directory,
-      ActorRef<TopicsProtocol.Command> topics,
+      Shared node,
       ReceiveRequest request,
       int partitions,
       long countedBytes,
@@ -215,38 +250,31 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     this.partitions = partitions;
     this.countedBytes = countedBytes;
     this.timers = timers;
-    this.connections = connections;
-    this.directory = directory;
-    this.memory = connections.memory().of(request.topic());
+    this.node = node;
+    this.memory = node.connections.memory().of(request.topic());
     this.unforeseen = new ConnectionMemory(memory.budget(), bytes -> false);
     this.request = request;
     this.answer = answer;
     this.id = Connections.nextSecretId();
-    this.timeoutMillis = request.messageTimeout().orElse(settings.msgTimeout()).toMillis();
-    this.nodeTimeoutMillisMax = settings.maxMsgTimeout().toMillis();
-    subscribe(topics);
+    this.timeoutMillis = request.messageTimeout().orElse(node.settings.msgTimeout()).toMillis();
+    this.predecessor = node.idle.take(group(), request.client().remoteAddress());
+    start();
   }
 
-  private void subscribe(ActorRef<TopicsProtocol.Command> topics) {
+  private void start() {
     ActorRef<ConnectionMessage> self = getContext().getSelf().narrow();
-    connections.add(id, self);
+    node.connections.add(id, self);
     count();
-    topics.tell(
-        new TopicsProtocol.Subscribe(
-            request.topic(),
-            request.channel(),
-            new Subscriber(
-                id,
-                self,
-                request.client(),
-                timeoutMillis,
-                Headers.Layout.WITH_KEY,
-                HeaderFilter.NONE,
-                true,
-                false,
-                request.messageTimeout().isPresent()),
-            count ->
-                unforeseen.tryGrow(Part.SUBSCRIPTION, heapBytes(count) - heapBytes(partitions))));
+    int known = predecessor.map(Idle::partitions).orElse(0);
+    if (node.settings.maxChannelConsumers() > 0) {
+      stopPredecessor(); // it may have the last place
+    }
+    OpenTopic topic = node.directory.find(request.topic());
+    if (topic != null && topic.spec().indexes().length == known) {
+      rejoin(topic.spec().indexes());
+    } else {
+      subscribe();
+    }
     CompletableFuture<List<Received>> awaited = answer;
     var unused =
         awaited.whenComplete(
@@ -256,6 +284,53 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
               }
             });
     timers.startSingleTimer(Timer.TOO_LATE, isWaitShort() ? START_TIME : request.maxWait());
+  }
+
+  private IdlePolls.Group group() {
+    return new IdlePolls.Group(request.topic(), request.channel(), request.client().identity());
+  }
+
+  /** Subscribes, and creates the topic and the channel if necessary. */
+  private void subscribe() {
+    node.topics.tell(
+        new TopicsProtocol.Subscribe(
+            request.topic(),
+            request.channel(),
+            subscriber(),
+            count ->
+                unforeseen.tryGrow(Part.SUBSCRIPTION, heapBytes(count) - heapBytes(partitions))));
+  }
+
+  /** Subscribes without asking the topic for the channel, which the predecessor has just used. */
+  private void rejoin(int[] indexes) {
+    Subscriber subscriber = subscriber();
+    rejoining = indexes.length;
+    for (int index : indexes) {
+      node.topics.tell(
+          new TopicsProtocol.Resubscribe(request.topic(), request.channel(), index, subscriber));
+    }
+  }
+
+  private Subscriber subscriber() {
+    return new Subscriber(
+        id,
+        getContext().getSelf().narrow(),
+        request.client(),
+        timeoutMillis,
+        Headers.Layout.WITH_KEY,
+        HeaderFilter.NONE,
+        true,
+        false,
+        request.messageTimeout().isPresent());
+  }
+
+  private void stopPredecessor() {
+    predecessor.ifPresent(PolledConsumer::stop);
+    predecessor = Optional.empty();
+  }
+
+  private static void stop(Idle other) {
+    other.consumer().tell(Drain.INSTANCE);
   }
 
   private boolean isWaitShort() {
@@ -272,14 +347,11 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
    * @throws BrokerException if the node is low on memory
    */
   public static Behavior<Object> create(
-      BrokerSettings settings,
-      Connections connections,
-      TopicDirectory directory,
-      ActorRef<TopicsProtocol.Command> topics,
+      Shared node,
       ReceiveRequest request,
       int partitions,
       CompletableFuture<List<Received>> answer) {
-    ClientMemory memory = connections.memory().of(request.topic());
+    ClientMemory memory = node.connections.memory().of(request.topic());
     if (memory.isLow()) {
       memory.budget().reportShortage();
       throw new BrokerException(
@@ -297,10 +369,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
                     new PolledConsumer(
                         context,
                         timers,
-                        settings,
-                        connections,
-                        directory,
-                        topics,
+                        node,
                         request,
                         partitions,
                         counted,
@@ -308,46 +377,47 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
   }
 
   @Override
-  public Receive<Object> createReceive() {
-    return newReceiveBuilder()
-        .onSignal(PostStop.class, signal -> onStopped())
-        .onAnyMessage(this::onMessage)
-        .build();
+  public Behavior<Object> onSignal(Signal signal) {
+    return signal == PostStop.instance() ? onStopped() : Behaviors.unhandled();
   }
 
   private Behavior<Object> onStopped() {
     // Unsubscribe as "interrupted", so that in-flight messages do not count as failed.
     links.values().forEach(link -> link.channel.tell(new ChannelProtocol.Unsubscribe(id, true)));
-    connections.remove(id);
+    node.connections.remove(id);
+    idle.ifPresent(node.idle::remove);
+    stopPredecessor();
     count(0);
     unforeseen.release();
     answer.completeExceptionally(new BrokerException(Reason.EXITING, "the node is stopping"));
     return this;
   }
 
-  private Behavior<Object> onMessage(Object message) {
+  @Override
+  public Behavior<Object> onMessage(Object message) {
     if (message instanceof Deliver deliver) {
-      int before = messages.size();
-      deliver.slices().forEach(slice -> receive(deliver.partition(), slice));
-      shares.delivered(deliver.partition(), messages.size() - before);
+      onDeliver(deliver);
     } else if (message instanceof Subscribed subscribed) {
       return onSubscribed(subscribed);
     } else if (message instanceof ReadySet set) {
       onReadySet(set);
     } else if (message instanceof MoreWaits more) {
+      Optional.ofNullable(links.get(more.partition())).ifPresent(link -> link.mayHaveMore = true);
       shares.moreWaits(more.partition());
     } else if (message instanceof Reserve reserve) {
       shares.reserve(reserve.partition(), reserve.reservation());
     } else if (message instanceof ChannelMoved moved) {
-      links.remove(moved.partition()); // the next leader redelivers the in-flight messages
-      shares.leave(moved.partition());
-      if (phase == Phase.RECEIVING) {
-        close(); // reply now; the client's next request reaches the new leader
+      onMoved(moved.partition());
+    } else if (isRejoinRejected(message)) {
+      if (--rejoining == 0) {
+        subscribe(); // the channel has probably been deleted
       }
     } else if (message instanceof SubscribeFailed failed && links.isEmpty()) {
       return fail(failed.reason());
     } else if (message == Timer.TOO_LATE && phase == Phase.RECEIVING && links.isEmpty()) {
       return fail("the topic has not responded in time, so the channel may not exist yet");
+    } else if (message == Timer.CHECK && idle.isPresent()) {
+      return Behaviors.stopped();
     } else if (message instanceof Timer timer) {
       onTimer(timer);
     } else if (message == Responded.INSTANCE) {
@@ -355,14 +425,27 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     } else if (message == Disconnect.INSTANCE) {
       return fail("the channel was deleted, or its topic has failed");
     } else if (message == Drain.INSTANCE) {
-      return Behaviors.stopped(); // the HTTP port is closed, so no client can finish messages here
+      return Behaviors.stopped(); // the request was canceled or replaced, or the node is stopping
     }
     return proceed();
   }
 
+  private void onMoved(int partition) {
+    links.remove(partition); // the next leader redelivers the in-flight messages
+    shares.leave(partition);
+    if (phase == Phase.RECEIVING) {
+      close(); // reply now; the client's next request reaches the new leader
+    }
+  }
+
+  private boolean isRejoinRejected(Object message) {
+    return rejoining > 0 && (message instanceof SubscribeFailed || message == Disconnect.INSTANCE);
+  }
+
   private Behavior<Object> onSubscribed(Subscribed subscribed) {
     long granted = subscribed.timeoutMillis();
-    long longest = Math.max(granted, nodeTimeoutMillisMax);
+    long longest = Math.max(granted, node.settings.maxMsgTimeout().toMillis());
+    rejoining = 0;
     boolean isFirst = phase == Phase.RECEIVING && links.isEmpty();
     links.put(
         subscribed.partition(),
@@ -376,6 +459,9 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     shares.join(subscribed.partition());
     requestMessages(false);
     count();
+    if (predecessor.filter(each -> links.size() >= each.partitions()).isPresent()) {
+      stopPredecessor();
+    }
     return proceed();
   }
 
@@ -397,7 +483,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     if (hasRequested) {
       return;
     }
-    OpenTopic topic = directory.find(request.topic());
+    OpenTopic topic = node.directory.find(request.topic());
     boolean hasOverflow = topic != null && topic.spec().hasOverflow();
     if (isOverdue || !hasOverflow || links.size() >= topic.partitions().size()) {
       hasRequested = true;
@@ -406,13 +492,33 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       // state, so round that share randomly to make it correct on average.
       int guaranteed = (request.max() * percent + ThreadLocalRandom.current().nextInt(100)) / 100;
       shares.request(request.max(), guaranteed);
+      links.forEach(this::askForBacklog);
+    }
+  }
+
+  /** Makes a partition report whether it has more messages, unless that is known or useless. */
+  private void askForBacklog(int partition, Link link) {
+    if (phase == Phase.RECEIVING
+        && request.max() > 1
+        && !isFull()
+        && !link.isExhausted()
+        && link.unanswered == 0) {
+      shares.requestAnswer(partition);
+    }
+  }
+
+  private void onDeliver(Deliver deliver) {
+    int before = messages.size();
+    deliver.slices().forEach(slice -> receive(deliver.partition(), slice));
+    shares.delivered(deliver.partition(), messages.size() - before);
+    Link link = links.get(deliver.partition());
+    if (link != null) {
+      link.mayHaveMore |= link.inFlight >= link.readyCount;
+      askForBacklog(deliver.partition(), link);
     }
   }
 
   private void receive(int partition, FrameSlice slice) {
-    if (phase == Phase.RECEIVING && messages.isEmpty()) {
-      timers.startSingleTimer(Timer.TOO_LATE, GATHER_TIME);
-    }
     Link link = links.get(partition);
     for (int at = slice.from();
         link != null && at < slice.to();
@@ -443,6 +549,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     if (link != null) {
       link.unanswered = Math.max(0, link.unanswered - 1);
       link.inFlight = set.inFlight();
+      link.mayHaveMore = set.moreWaits();
       shares.readySet(set.partition(), set.inFlight(), set.moreWaits());
     }
   }
@@ -462,6 +569,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       shares.tick();
       requestMessages(true);
     } else if (timer == Timer.CHECK) {
+      expectsSuccessor = false;
       links.values().forEach(link -> sendReady(link, 0, true));
     } else if (phase == Phase.RECEIVING) {
       close();
@@ -470,10 +578,30 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
     }
   }
 
-  private Behavior<Object> proceed() {
-    boolean isEnough = messages.size() >= request.max() || messageBytes >= RESPONSE_BYTES;
-    if (phase == Phase.RECEIVING && isEnough) {
+  private boolean isFull() {
+    return messages.size() >= request.max() || messageBytes >= RESPONSE_BYTES;
+  }
+
+  private boolean hasAllAvailable() {
+    OpenTopic topic = node.directory.find(request.topic());
+    return topic != null
+        && links.size() >= topic.partitions().size()
+        && links.values().stream().allMatch(Link::isExhausted);
+  }
+
+  /** Ends a response that has its first message, or limits the wait for more. */
+  private void gather() {
+    if (isFull() || hasAllAvailable()) {
       close();
+    } else if (!isGathering) {
+      isGathering = true;
+      timers.startSingleTimer(Timer.TOO_LATE, GATHER_TIME);
+    }
+  }
+
+  private Behavior<Object> proceed() {
+    if (phase == Phase.RECEIVING && !messages.isEmpty()) {
+      gather();
     }
     boolean needsTick = shares.needsTick() || (!hasRequested && !links.isEmpty());
     if (phase == Phase.RECEIVING && needsTick && !timers.isTimerActive(Timer.TURN)) {
@@ -483,18 +611,35 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
       return this;
     }
     if (phase == Phase.CLOSING) {
-      phase = Phase.SETTLING;
-      timers.cancel(Timer.TOO_LATE);
-      timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
-      answer.complete(List.copyOf(messages));
-      answer = CompletableFuture.completedFuture(List.of()); // drops the reference to the messages
-      messages.clear();
-      ActorRef<Object> self = getContext().getSelf();
-      var unused =
-          request.responded().whenComplete((done, failure) -> self.tell(Responded.INSTANCE));
+      reply();
     }
-    boolean isAnyInFlight = links.values().stream().anyMatch(link -> link.inFlight > 0);
-    return isAnyInFlight ? this : Behaviors.stopped();
+    return links.values().stream().anyMatch(link -> link.inFlight > 0) ? this : awaitSuccessor();
+  }
+
+  private void reply() {
+    phase = Phase.SETTLING;
+    expectsSuccessor = !messages.isEmpty();
+    stopPredecessor();
+    timers.cancel(Timer.TOO_LATE);
+    timers.startTimerWithFixedDelay(Timer.CHECK, CHECK_INTERVAL);
+    answer.complete(List.copyOf(messages));
+    answer = CompletableFuture.completedFuture(List.of()); // drops the reference to the messages
+    messages.clear();
+    ActorRef<Object> self = getContext().getSelf();
+    var unused = request.responded().whenComplete((done, failure) -> self.tell(Responded.INSTANCE));
+  }
+
+  private Behavior<Object> awaitSuccessor() {
+    if (!expectsSuccessor || links.isEmpty()) {
+      return Behaviors.stopped();
+    }
+    if (idle.isEmpty()) {
+      String address = request.client().remoteAddress();
+      ActorRef<ConnectionMessage> self = getContext().getSelf().narrow();
+      idle = Optional.of(new Idle(group(), address, request.isDisconnected(), links.size(), self));
+      node.idle.add(idle.get()).ifPresent(PolledConsumer::stop);
+    }
+    return this;
   }
 
   /** Sends RDY 0. Each partition's reply confirms that all of its messages have arrived. */
@@ -523,6 +668,7 @@ public final class PolledConsumer extends AbstractBehavior<Object> {
 
   private void sendReady(Link link, int count, boolean toBeAnswered) {
     link.unanswered += toBeAnswered ? 1 : 0;
+    link.readyCount = count;
     send(link, toBeAnswered ? Settlement.READY_ANSWERED : Settlement.READY, count);
   }
 

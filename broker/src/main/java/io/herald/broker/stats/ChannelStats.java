@@ -49,6 +49,12 @@ public final class ChannelStats extends PartitionedCounts {
   /** A consumer and the partitions that it consumes from. */
   private record Client(ClientStats stats, boolean isPolled, Set<Integer> partitions) {
 
+    /** What the requests of one HTTP consumer have in common. */
+    String pollerName() {
+      ClientIdentity identity = stats.identity();
+      return identity.clientId() + " " + stats.remoteAddress() + " " + identity.userAgent();
+    }
+
     Client with(int partition) {
       Set<Integer> more = new TreeSet<>(partitions);
       more.add(partition);
@@ -165,11 +171,11 @@ public final class ChannelStats extends PartitionedCounts {
   }
 
   public int clientCount() {
-    Set<ClientIdentity> polling = new HashSet<>();
+    Set<String> polling = new HashSet<>();
     int connected = 0;
     for (Client client : clients.values()) {
       if (client.isPolled()) {
-        polling.add(client.stats().identity());
+        polling.add(client.pollerName());
       } else {
         connected++;
       }
@@ -184,16 +190,15 @@ public final class ChannelStats extends PartitionedCounts {
 
   /**
    * The consumers by an ID of 48 bits that is the same on all nodes. Each request of an HTTP
-   * consumer subscribes separately, so those with the same host and user agent are one consumer.
+   * consumer subscribes separately, so those from the same connection are one consumer.
    */
   public Map<Long, ClientStats> clientsById() {
     Map<Long, ClientStats> byId = new LinkedHashMap<>();
     clients.forEach(
         (connectionId, client) -> {
-          ClientIdentity identity = client.stats().identity();
           byte[] name =
               client.isPolled()
-                  ? (identity.clientId() + " " + identity.userAgent()).getBytes(UTF_8)
+                  ? client.pollerName().getBytes(UTF_8)
                   : ByteBuffer.allocate(Long.BYTES).putLong(connectionId).array();
           long id = UUID.nameUUIDFromBytes(name).getMostSignificantBits() >>> Short.SIZE;
           byId.merge(id, client.stats(), ClientStats::plus);

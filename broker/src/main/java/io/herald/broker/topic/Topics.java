@@ -379,7 +379,9 @@ public final class Topics extends AbstractOnMessageBehavior<Command> {
   private void onOpen(Open open) {
     TopicName topic = open.topic();
     var caller =
-        new Caller(topic, error -> open.replyTo().tell(new OpenFailed(topic, error.reason(), reason(error))));
+        new Caller(
+            topic,
+            error -> open.replyTo().tell(new OpenFailed(topic, error.reason(), reason(error))));
     (open.creates() ? caller.creating(TopicSpec.UNSPECIFIED, false) : caller)
         .whenOpen(entry -> open.replyTo().tell(new TopicOpened(topic)));
   }

@@ -53,7 +53,10 @@ class AuthenticationTest extends AuthFixture {
     SessionFixture client = authed();
     client.send(pub("orders", "a"));
     client.session.received(
-        new ConnectionMessage.OpenFailed(new TopicName("orders"), BrokerException.Reason.NOT_STORED, "cannot write /data/other"));
+        new ConnectionMessage.OpenFailed(
+            new TopicName("orders"),
+            BrokerException.Reason.NOT_STORED,
+            "cannot write /data/other"));
     assertThat(client.frames()).singleElement().asString().endsWith("cannot write ...");
   }
 

@@ -59,16 +59,15 @@ class PolledConsumerTest {
             maxWait,
             Optional.empty(),
             client,
+            () -> false,
             responded);
-    return kit.spawn(
-        PolledConsumer.create(
+    var node =
+        new PolledConsumer.Shared(
             Settings.defaults().broker(),
             new Connections(memory),
             new TopicDirectory(),
-            topics.ref(),
-            request,
-            64,
-            answer));
+            topics.ref());
+    return kit.spawn(PolledConsumer.create(node, request, 64, answer));
   }
 
   @Test

@@ -72,7 +72,9 @@ class WaitingPublishTest {
   void aTopicThatCannotBeReopenedFailsThePublish() {
     start(1);
     returned();
-    actor.run(new ConnectionMessage.OpenFailed(ORDERS, BrokerException.Reason.NOT_STORED, "the disk is full"));
+    actor.run(
+        new ConnectionMessage.OpenFailed(
+            ORDERS, BrokerException.Reason.NOT_STORED, "the disk is full"));
     assertFailed(Reason.NOT_STORED);
   }
 

@@ -8,6 +8,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.ObjLongConsumer;
 
 /** The {@code Content-Encoding} of a request body. */
@@ -19,6 +20,9 @@ enum ContentCoding {
 
   /** How far decoding can run ahead of the limits. */
   private static final int CHUNK_BYTES = 64 << 10;
+
+  /** The size, before and after decoding, of a body that takes only microseconds to decode. */
+  private static final int SMALL_BYTES = 16 << 10;
 
   /**
    * The coding that a request declares.
@@ -74,13 +78,40 @@ enum ContentCoding {
    * @throws HttpError 400 if the body is truncated or corrupt
    */
   long decode(byte[] body, ObjLongConsumer<ByteString> sink) {
-    byte[] buffer = new byte[CHUNK_BYTES];
-    long total = 0;
+    return read(
+        body,
+        in -> {
+          byte[] buffer = new byte[CHUNK_BYTES];
+          long total = 0;
+          for (int bytes; (bytes = in.readNBytes(buffer, 0, buffer.length)) > 0; ) {
+            total += bytes;
+            sink.accept(ByteString.fromArray(buffer, 0, bytes), total);
+          }
+          return total;
+        });
+  }
+
+  /**
+   * Like {@link #decode}, but gives up on a large body. Even a small zstd frame can need a large
+   * window, so it always counts as large.
+   */
+  Optional<ByteString> decodeIfSmall(byte[] body) {
+    if (this == ZSTD || body.length > SMALL_BYTES) {
+      return Optional.empty();
+    }
+    byte[] start = read(body, in -> in.readNBytes(SMALL_BYTES + 1));
+    return Optional.of(start)
+        .filter(all -> all.length <= SMALL_BYTES)
+        .map(ByteString::fromArrayUnsafe);
+  }
+
+  private interface Reader<T> {
+    T read(InputStream decoded) throws IOException;
+  }
+
+  private <T> T read(byte[] body, Reader<T> reader) {
     try (InputStream in = open(body)) {
-      for (int bytes; (bytes = in.readNBytes(buffer, 0, buffer.length)) > 0; ) {
-        total += bytes;
-        sink.accept(ByteString.fromArray(buffer, 0, bytes), total);
-      }
+      return reader.read(in);
     } catch (IOException invalid) {
       throw new HttpError(
           400,
@@ -89,7 +120,6 @@ enum ContentCoding {
     } catch (LinkageError missing) { // for example, the temporary directory is mounted noexec
       throw unsupported("this node cannot load the zstd library; use gzip");
     }
-    return total;
   }
 
   private InputStream open(byte[] body) throws IOException {

@@ -33,6 +33,7 @@ import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.QueryTime;
+import io.herald.http.server.RoutedRequest;
 import io.herald.lookup.tcp.SocketName;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -42,6 +43,7 @@ import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Queue;
@@ -51,6 +53,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
@@ -91,6 +94,7 @@ public final class Exchange {
 
   private final HttpRequest request;
   private final HttpRuntime runtime;
+  private final String path;
   private final String parameter;
   private ClientMemory memory;
   private QueryParameters query;
@@ -107,7 +111,13 @@ public final class Exchange {
   private boolean isRestricted;
 
   public Exchange(HttpRequest request, HttpRuntime runtime, String parameter) {
+    this(request, runtime, request.getUri().getPathString(), parameter);
+  }
+
+  /** Creates the exchange of a request whose path is known, because it is slow to get. */
+  Exchange(HttpRequest request, HttpRuntime runtime, String path, String parameter) {
     this.request = request;
+    this.path = path;
     this.runtime = runtime;
     this.memory = runtime.memory();
     this.parameter = parameter;
@@ -120,6 +130,16 @@ public final class Exchange {
   /** The HTTP threads, with slow work charged to the caller. */
   public QueryTime.Account account() {
     return runtime.queryTime().of(caller == null ? "" : caller.name(), request);
+  }
+
+  /** Runs a step that takes only microseconds. On the fast path, it saves a thread switch. */
+  public Executor quickSteps() {
+    return routed().map(RoutedRequest::executor).orElseGet(runtime::executor);
+  }
+
+  /** Present if the request has arrived on the fast path. */
+  Optional<RoutedRequest> routed() {
+    return request.getAttribute(RoutedRequest.KEY);
   }
 
   /** A thread for decoding the body, with the time charged to the request's topic. */
@@ -136,7 +156,7 @@ public final class Exchange {
   }
 
   public String path() {
-    return request.getUri().getPathString();
+    return path;
   }
 
   /** Marks the endpoint as Herald's own, which determines the error format. */
@@ -475,7 +495,30 @@ public final class Exchange {
       return CompletableFuture.failedStage(overLimit);
     }
     return bodyAsSent(sentMax, overLimit, heapBytes)
-        .thenComposeAsync(sent -> decode(sent, limit, overLimit, heapBytes), decoder())
+        .thenCompose(
+            sent ->
+                decodeIfSmall(sent, limit, heapBytes)
+                    .orElseGet(() -> decodeElsewhere(sent, limit, overLimit, heapBytes)));
+  }
+
+  /** Decodes a body on this thread, if that takes less time than switching to another. */
+  private Optional<CompletionStage<Queue<ByteString>>> decodeIfSmall(
+      byte[] sent, long limit, LongUnaryOperator heapBytes) {
+    return ContentCoding.of(request)
+        .decodeIfSmall(sent)
+        .filter(body -> body.size() <= limit)
+        .filter(body -> reservation.covers(heapBytes.applyAsLong(body.size())))
+        .map(
+            body -> {
+              decodedBytes = body.size();
+              return CompletableFuture.completedFuture(new ArrayDeque<>(List.of(body)));
+            });
+  }
+
+  private CompletionStage<Queue<ByteString>> decodeElsewhere(
+      byte[] sent, long limit, HttpError overLimit, LongUnaryOperator heapBytes) {
+    return CompletableFuture.completedFuture(sent)
+        .thenComposeAsync(body -> decode(body, limit, overLimit, heapBytes), decoder())
         .whenCompleteAsync((chunks, failure) -> {}, runtime.executor()); // frees the decoder
   }
 
@@ -719,6 +762,12 @@ public final class Exchange {
         .getAttribute(HttpConnection.OF_REQUEST)
         .filter(HttpConnection::isClosed)
         .isPresent();
+  }
+
+  /** Tells whether the connection is closed, or there is none. Does not retain the request. */
+  public BooleanSupplier hasNoConnection() {
+    Optional<HttpConnection> connection = request.getAttribute(HttpConnection.OF_REQUEST);
+    return () -> connection.map(HttpConnection::isClosed).orElse(true);
   }
 
   /** The peer's address and port; empty if unknown. */

@@ -27,6 +27,7 @@ import java.util.regex.Pattern;
 public final class QueryParameters {
   private static final Pattern BAD_ESCAPE = Pattern.compile("%(?![0-9A-Fa-f]{2})");
 
+  private static final Pattern NUMBER = Pattern.compile("[0-9]{1,18}");
   private static final Pattern PAIR = Pattern.compile("[^&;?]+");
   private static final Pattern NAMED = Pattern.compile("[\\w.%-]{1,40}=[^=].*");
 
@@ -70,7 +71,8 @@ public final class QueryParameters {
 
   /** The first value of a parameter. */
   public Optional<String> find(String key) {
-    return values(key, 1).stream().findFirst();
+    List<String> first = values(key, 1);
+    return first.isEmpty() ? Optional.empty() : Optional.of(first.get(0));
   }
 
   /** All values of a repeatable key, in order. */
@@ -83,12 +85,27 @@ public final class QueryParameters {
     for (int start = 0; start < raw.length() && values.size() < max; ) {
       int end = endOfPair(start);
       int keyEnd = endOfKey(start, end);
-      if (start < end && decode(start, keyEnd).equals(key)) {
+      if (start < end && isKey(key, start, keyEnd)) {
         values.add(decode(keyEnd + 1, end));
       }
       start = end + 1;
     }
     return values;
+  }
+
+  private boolean isKey(String key, int start, int end) {
+    return isEscaped(start, end)
+        ? decode(start, end).equals(key)
+        : end - start == key.length() && raw.startsWith(key, start);
+  }
+
+  private boolean isEscaped(int start, int end) {
+    for (int at = start; at < end; at++) {
+      if (raw.charAt(at) == '%' || raw.charAt(at) == '+') {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** The first value of each parameter, in a new map that is sorted by name. */
@@ -152,7 +169,7 @@ public final class QueryParameters {
     if (text.isEmpty()) {
       return whenAbsent;
     }
-    long number = text.get().matches("[0-9]{1,18}") ? Long.parseLong(text.get()) : -1;
+    long number = NUMBER.matcher(text.get()).matches() ? Long.parseLong(text.get()) : -1;
     if (number < min || number > max) {
       throw HttpError.invalid("%s: must be a number from %d to %d".formatted(key, min, max));
     }
@@ -208,6 +225,7 @@ public final class QueryParameters {
   }
 
   private String decode(int start, int end) {
-    return start < end ? URLDecoder.decode(raw.substring(start, end), StandardCharsets.UTF_8) : "";
+    String text = start < end ? raw.substring(start, end) : "";
+    return isEscaped(start, end) ? URLDecoder.decode(text, StandardCharsets.UTF_8) : text;
   }
 }

@@ -17,6 +17,7 @@ import io.herald.http.response.Responses;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
 import io.herald.http.server.QueryTime;
+import io.herald.http.server.RoutedRequest;
 import io.herald.protocol.name.TopicName;
 import java.util.HashMap;
 import java.util.Locale;
@@ -34,6 +35,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
+import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -279,7 +281,7 @@ public class RouteTable implements HttpSite {
             .apply(exchange)
             .handleAsync(
                 (answer, failure) -> failure == null ? response(answer) : reject(exchange, failure),
-                exchange.account());
+                exchange.routed().map(RoutedRequest::executor).orElseGet(exchange::account));
   }
 
   private static HttpResponse response(Object answer) {
@@ -306,8 +308,8 @@ public class RouteTable implements HttpSite {
 
   @Override
   public final CompletionStage<HttpResponse> handle(HttpRequest request) {
-    Route route = routeOf(request);
     Exchange exchange = exchange(request);
+    Route route = routeOf(exchange.method(), exchange.path());
     answerInTime(exchange);
     // unauthenticated callers must not discover which paths exist
     Access access = route == null ? Access.KNOWN : route.access;
@@ -419,13 +421,17 @@ public class RouteTable implements HttpSite {
 
   /** The route of a request; null if there is none. */
   private Route routeOf(HttpRequest request) {
-    String pattern = patternOf(request.getUri().getPathString());
-    return byPath.getOrDefault(pattern, Map.of()).get(request.method().value());
+    return routeOf(request.method().value(), request.getUri().getPathString());
+  }
+
+  private Route routeOf(String method, String path) {
+    return byPath.getOrDefault(patternOf(path), Map.of()).get(method);
   }
 
   private Exchange exchange(HttpRequest request) {
     String path = request.getUri().getPathString();
-    Exchange exchange = new Exchange(request, runtime, path.substring(path.lastIndexOf('/') + 1));
+    Exchange exchange =
+        new Exchange(request, runtime, path, path.substring(path.lastIndexOf('/') + 1));
     if (isOwn(path) || exchange.queryOrEmpty("cluster").equals("true")) {
       exchange.markOwn();
     }
@@ -492,20 +498,22 @@ public class RouteTable implements HttpSite {
         .exceptionally(failure -> reject(exchange, failure));
   }
 
-  /** Replaces the default Akka HTTP response for a request that times out. */
+  /** Replaces the default response for a request that times out. */
   private static void answerInTime(Exchange exchange) {
+    Supplier<HttpResponse> late =
+        () -> {
+          exchange.cancellation().cancel(); // no further step may begin
+          return exchange.rejection(HttpError.timedOut(isQuery(exchange)));
+        };
     exchange
-        .request()
-        .getHeader(TimeoutAccess.class)
-        .ifPresent(
-            header ->
-                header
-                    .timeoutAccess()
-                    .updateHandler(
-                        late -> {
-                          exchange.cancellation().cancel(); // no further step may begin
-                          return exchange.rejection(HttpError.timedOut(isQuery(exchange)));
-                        }));
+        .routed()
+        .ifPresentOrElse(
+            routed -> routed.ifLate(late),
+            () ->
+                exchange
+                    .request()
+                    .getHeader(TimeoutAccess.class)
+                    .ifPresent(header -> header.timeoutAccess().updateHandler(any -> late.get())));
   }
 
   private static boolean isQuery(Exchange exchange) {

@@ -43,6 +43,9 @@ import java.util.function.UnaryOperator;
  */
 final class ConnectionGuard
     extends GraphStage<BidiShape<HttpResponse, HttpResponse, HttpRequest, HttpRequest>> {
+  /** How long a client may leave a large response unread while the node is low on memory. */
+  static final Duration READ_TIME = Duration.ofSeconds(10);
+
   private final Inlet<HttpRequest> requestIn = Inlet.create("requestIn");
   private final Outlet<HttpRequest> requestOut = Outlet.create("requestOut");
   private final Inlet<HttpResponse> responseIn = Inlet.create("responseIn");
@@ -139,7 +142,6 @@ final class ConnectionGuard
     private static final String FIRST_REQUEST = "first request";
     private static final String LAST_RESPONSE = "last response";
     private static final String UNREAD = "unread response";
-    private static final Duration READ_TIME = Duration.ofSeconds(10);
 
     private Cancellation cancellation = Cancellation.NONE; // of the latest request
     private boolean answering;

@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import akka.http.javadsl.model.DateTime;
 import akka.http.javadsl.model.HttpEntity;
 import akka.http.javadsl.model.HttpHeader;
+import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.util.ByteString;
 import io.herald.broker.api.FramedMessages;
@@ -29,23 +30,25 @@ import io.netty.handler.codec.ByteToMessageDecoder;
 import io.netty.util.concurrent.Future;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves an HTTP connection for as long as it only sends simple publish requests. At the first
- * request that is different or invalid, or whose head is slow to arrive, the connection and all
+ * Serves an HTTP connection for as long as it only sends the requests of a {@link FastPath}. At the
+ * first request that is different or malformed, or that is slow to arrive, the connection and all
  * unhandled input are handed off permanently to Akka HTTP. This class therefore never has to reject
  * an invalid request.
  *
  * <pre>
- *   socket ─► PublishRun ─► Broker.publish ─► FastPathResponse ─► socket
+ *   socket ─► PublishRun ─► Broker.publish ─────────┬─► FastPathResponse ─► socket
+ *                 ├─ DirectRoutes ─► routes ────────┘
  *                 └─ other requests ─► SocketStage ─► Akka HTTP ─► routes
  * </pre>
  *
- * <p>Runs on the event loop of its socket. Only one {@link PublishRun} is stored at a time, which
- * preserves publish order. In the meantime, only a little more input is read; see {@link
- * RequestWatch}.
+ * <p>Runs on the event loop of its socket. Only one {@link PublishRun} or routed request is handled
+ * at a time, which preserves publish order. In the meantime, only a little more input is read; see
+ * {@link RequestWatch}.
  */
 @SuppressWarnings("FutureReturnValueIgnored") // a failed write closes the channel
 final class FastPathConnection extends ChannelInboundHandlerAdapter
@@ -68,12 +71,12 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
    *
    * @param firstRequest the time allowed until the first request, and for pauses within a body
    * @param idle the time allowed between a response and the next request
-   * @param answer the time allowed for the broker to reply to a publish; after that, the client
-   *     gets a 504
+   * @param answer the time allowed for a response; after that, the client gets a 504
    */
   record Timeouts(long firstRequest, long idle, long answer) {}
 
   private final FastPath fastPath;
+  private final DirectRoutes routes;
   private final HttpConnection connection;
   private final Timeouts timeouts;
   private final PublishMetadata metadata;
@@ -99,14 +102,17 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   private long incompleteNanos; // time of the first check that may have seen a partial request
   private int newBytes; // body bytes received since the last report to the connection
 
-  FastPathConnection(FastPath fastPath, HttpConnection connection, Timeouts timeouts) {
+  FastPathConnection(
+      FastPath fastPath, DirectRoutes routes, HttpConnection connection, Timeouts timeouts) {
     this.fastPath = fastPath;
+    this.routes = routes;
     this.connection = connection;
     this.newBytes = connection.bodyRateMin(); // the first bytes get one second
     this.timeouts = timeouts;
     this.metadata = PublishMetadata.of(SocketName.of(connection.peer()));
     this.run =
         new PublishRun(
+            new RequestHead(fastPath.routedPaths(), fastPath.isOpen()),
             fastPath.settings().maxMsgSize(),
             Math.min(fastPath.settings().maxBodySize(), BODY_BYTES_MAX));
   }
@@ -157,11 +163,12 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
 
   @Override
   public void channelWritabilityChanged(ChannelHandlerContext from) {
+    connection.writes(0);
     serve();
   }
 
   /**
-   * Handles the input, unless a publish is still being stored or the client is not reading its
+   * Handles the input, unless a request is still being handled or the client is not reading its
    * responses.
    */
   private void serve() {
@@ -169,7 +176,11 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       return;
     }
     run.find(unread);
-    if (!run.isEmpty() && run.fitsOnePublish() && reserve(run.heapBytes())) {
+    if (connection.isPending() && connection.hasAsked()) {
+      handOver(); // ConnectionGuard enforces the deadline for authentication
+    } else if (run.isRouted() && run.wantedBytes() == 0) {
+      route();
+    } else if (!run.isEmpty() && run.fitsOnePublish() && reserve(run.heapBytes())) {
       publish();
     } else if (!run.isEmpty()
         || run.needsFallback()
@@ -189,22 +200,33 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
   }
 
   private void publish() {
+    TopicName topic = run.topic();
+    FramedMessages messages = run.layOut(unread, metadata);
+    connection.client(fastPath.broker().stats()).published(topic, messages.count());
+    unread.skipBytes(run.bytes());
+    begin(() -> send(topic, messages));
+  }
+
+  private void route() {
+    String path = run.routedPath();
+    HttpRequest request = run.takeRouted(unread);
+    release(); // the routes reserve memory themselves
+    begin(() -> send(path, request));
+  }
+
+  /** Starts to handle the requests that have just been removed from the input. */
+  private void begin(Runnable handle) {
     connection.onRequestHead();
     cancellation = connection.watch().begin(true);
     isAnswering = true;
     turns++;
     newBytes = connection.bodyRateMin();
-    TopicName topic = run.topic();
-    FramedMessages messages = run.layOut(unread, metadata);
-    connection.client(fastPath.broker().stats()).published(topic, messages.count());
-    unread.skipBytes(run.bytes());
     if (!unread.isReadable()) {
       forgetUnread(); // an idle connection has no buffer
     }
     // Wait until the event loop has read all its sockets, so that their messages are stored
     // together.
-    ((SingleThreadEventLoop) context.channel().eventLoop())
-        .executeAfterEventLoopIteration(() -> send(topic, messages));
+    ((SingleThreadEventLoop) context.channel().eventLoop()).executeAfterEventLoopIteration(handle);
     if (!unread.isReadable() && !isInputEnded) {
       context.read(); // also notices when the client closes the connection
     }
@@ -218,35 +240,68 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
             (published, failure) -> context.executor().execute(() -> answer(published, failure)));
   }
 
+  private void send(String path, HttpRequest request) {
+    routes
+        .handle(path, request, cancellation)
+        .exceptionally(
+            bug -> {
+              LOG.error("POST {} for {} failed", path, metadata.publisher(), HttpError.rootOf(bug));
+              return Responses.error(HttpError.of(bug));
+            })
+        .thenAccept(response -> context.executor().execute(() -> answer(response)));
+  }
+
   private void answer(Published published, Throwable failure) {
+    respond(
+        header -> {
+          ByteBuf out = context.alloc().ioBuffer(run.requests() * FastPathResponse.OK_BYTES_MAX);
+          for (int n = 0; n < run.requests(); n++) {
+            String own = n == run.requests() - 1 ? header : "";
+            if (failure == null) {
+              FastPathResponse.writeOk(out, published.firstId() + run.first(n), own);
+            } else {
+              FastPathResponse.write(out, errorResponse(failure), own);
+            }
+          }
+          run.forget();
+          write(out);
+        });
+  }
+
+  private void answer(HttpResponse response) {
+    routes.responded(response);
+    respond(header -> write(response, header));
+  }
+
+  /** Ends the current requests; {@code write} gets the Connection header of the last response. */
+  private void respond(Consumer<String> write) {
     release();
     connection.watch().responding();
     connection.watch().end(cancellation);
     connection.answered();
-    isAnswering = false;
     turns++;
-    if (hasEnded) {
-      return;
-    }
     boolean hasAskedAll = isInputEnded && !unread.isReadable();
     boolean isLast = isStopping || hasAskedAll || !run.keepAlive();
-    String open = run.isHttp10() ? FastPathResponse.KEEP_ALIVE : "";
-    ByteBuf answers = context.alloc().ioBuffer(run.requests() * FastPathResponse.OK_BYTES_MAX);
-    for (int n = 0; n < run.requests(); n++) {
-      String header = isLast && n == run.requests() - 1 ? FastPathResponse.CLOSE : open;
-      if (failure == null) {
-        FastPathResponse.writeOk(answers, published.firstId() + run.first(n), header);
-      } else {
-        answers.writeBytes(FastPathResponse.bytes(errorResponse(failure), header));
-      }
+    if (!hasEnded) {
+      String open = run.isHttp10() ? FastPathResponse.KEEP_ALIVE : "";
+      write.accept(isLast ? FastPathResponse.CLOSE : open);
     }
-    run.forget();
-    write(answers);
-    if (isLast) {
+    isAnswering = false; // only now, because a large write causes calls to serve()
+    if (isLast && !hasEnded) {
       close();
     } else {
       serve();
     }
+  }
+
+  /** Writes a response, which is charged to the client memory budget until it has been sent. */
+  private void write(HttpResponse response, String connectionHeader) {
+    int bodyBytes = (int) response.entity().getContentLengthOption().orElseThrow();
+    ByteBuf out = context.alloc().ioBuffer(FastPathResponse.OK_BYTES_MAX + bodyBytes);
+    FastPathResponse.write(out, response, connectionHeader);
+    connection.addUnread(bodyBytes);
+    write(out);
+    connection.writes(bodyBytes);
   }
 
   private void write(ByteBuf responses) {
@@ -309,8 +364,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       }
     } else if (isIncomplete && !wasIncomplete) {
       incompleteNanos = now;
-    } else if (isIncomplete && run.wantedBytes() == 0) {
-      handOver(); // Akka HTTP limits how slowly a head may arrive
+    } else if (isIncomplete && (run.wantedBytes() == 0 || run.isRouted())) {
+      handOver(); // Akka HTTP limits how slowly these may arrive
     } else if (isIncomplete) {
       long waited = now - incompleteNanos;
       if (connection.isTooSlow(waited, unread.readableBytes(), timeouts.firstRequest())) {
@@ -320,16 +375,23 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       if (stillNanos > timeouts.firstRequest) {
         connection.evict(Reason.SLOW_REQUEST);
       }
+    } else if (isStalled(stillNanos) && connection.isLowOnMemory()) {
+      connection.evict(Reason.MEMORY);
     } else if (stillNanos > timeouts.idle) {
       connection.abort(); // immediately, because the client may not be reading its responses
     }
     wasIncomplete = isIncomplete;
   }
 
+  private boolean isStalled(long stillNanos) {
+    return stillNanos > ConnectionGuard.READ_TIME.toNanos() && connection.hasUnreadResponse();
+  }
+
   private void answerLate() {
-    byte[] late = FastPathResponse.bytes(errorResponse(HttpError.timedOut(false)), "");
+    HttpResponse late =
+        routes.isAnswering() ? routes.timedOut() : errorResponse(HttpError.timedOut(false));
     connection.watch().responding();
-    write(Unpooled.wrappedBuffer(late));
+    write(late, "");
     close();
   }
 
@@ -373,6 +435,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     long more = bytes - reservedBytes;
     if (more <= 0 || bytes <= ClientMemory.SMALL_BYTES) {
       return true;
+    } else if (connection.isPending()) {
+      return false; // the routes reject an unknown caller before its body takes memory
     }
     if (reservedBytes == 0) {
       TopicName topic = run.chargedTopic();
@@ -441,8 +505,8 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       out.writeBytes(TEXT);
     }
 
-    /** Converts any response with a small body to bytes. */
-    static byte[] bytes(HttpResponse answer, String connectionHeader) {
+    /** Writes any response that has a body and is not streamed. */
+    static void write(ByteBuf out, HttpResponse answer, String connectionHeader) {
       HttpEntity.Strict body = (HttpEntity.Strict) answer.entity();
       StringBuilder text = new StringBuilder("HTTP/1.1 ");
       text.append(answer.status().intValue()).append(' ').append(answer.status().reason());
@@ -453,7 +517,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
       text.append("Date: ").append(now().text).append("\r\n").append(connectionHeader);
       text.append("Content-Type: ").append(body.getContentType()).append("\r\n");
       text.append("Content-Length: ").append(body.getData().size()).append("\r\n\r\n");
-      return text.append(body.getData().utf8String()).toString().getBytes(UTF_8);
+      out.writeBytes(text.toString().getBytes(UTF_8)).writeBytes(body.getData().toArrayUnsafe());
     }
   }
 }

@@ -42,6 +42,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
@@ -59,8 +60,8 @@ import org.slf4j.LoggerFactory;
  *           site ◄─► ConnectionGuard ◄─► Akka HTTP ◄─┘
  * </pre>
  *
- * <p>A connection to a site that accepts publishes starts as a {@link FastPathConnection}, and is
- * handed off to Akka HTTP only when it sends another kind of request.
+ * <p>A connection to a site that has a {@link FastPath} starts as a {@link FastPathConnection}, and
+ * is handed off to Akka HTTP only when it sends another kind of request.
  *
  * <p>Limits and timeouts that have no command-line flag are under {@code herald.http.server} in
  * reference.conf.
@@ -223,6 +224,7 @@ public final class HttpServer {
     private final Supplier<SSLEngine> engines;
     private final HttpSite site;
     private final Optional<FastPath> fastPath;
+    private final DirectRoutes.Shared routes;
     private final Queue<Runnable> waiting = new ArrayDeque<>();
     private int served; // connections served by Akka HTTP, some of which may be closed
 
@@ -239,6 +241,8 @@ public final class HttpServer {
       this.engines = engines;
       this.site = site;
       this.fastPath = site.fastPath();
+      this.routes =
+          new DirectRoutes.Shared(site, runtime.executor(), ConcurrentHashMap.newKeySet());
     }
 
     /** Sets up a newly accepted connection. Runs on the event loop of the socket. */
@@ -261,7 +265,9 @@ public final class HttpServer {
         serve(connection, tls, ByteString::emptyByteString);
         return;
       }
-      FastPathConnection first = new FastPathConnection(fastPath.get(), connection, timeouts);
+      FastPathConnection first =
+          new FastPathConnection(
+              fastPath.get(), new DirectRoutes(routes, connection, tls), connection, timeouts);
       first.fallBackTo(() -> serve(connection, tls, first::leave));
       socket.pipeline().addLast(first);
     }

@@ -18,7 +18,7 @@ public interface HttpSite {
     return request -> site.get().handle(request);
   }
 
-  /** Handles simple publishes instead of {@link #handle}; empty if the site has no fast path. */
+  /** The requests that bypass Akka HTTP; empty if the site has no fast path. */
   default Optional<FastPath> fastPath() {
     return Optional.empty();
   }

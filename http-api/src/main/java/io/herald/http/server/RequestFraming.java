@@ -34,7 +34,7 @@ import javax.net.ssl.SSLSession;
  * with a final chunk whose extension {@link ConnectionGuard} recognizes. No further input reaches
  * Akka. Heads are forwarded once they are complete. Bodies are forwarded as they arrive, and chunks
  * in pieces, so that Akka never buffers a whole chunk; chunk extensions and trailers are dropped.
- * {@link PublishRun} accepts only requests that follow these rules.
+ * {@link RequestHead} accepts only requests that follow these rules.
  *
  * <p>Header values may contain any byte above 127. Invalid UTF-8 is replaced with U+FFFD, because
  * Akka would reject it, or take the line ending for the rest of a character.

@@ -3,13 +3,21 @@ package io.herald.multijvm.suite;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpClient.Version;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import org.junit.jupiter.api.Test;
 
@@ -75,6 +83,37 @@ abstract class HttpConsumeScenario extends ClientScenario {
         "no consumer is left",
         () -> broker.http().topicStats(topic).at("/channels/0/client_count").asInt(),
         count -> count == 0);
+  }
+
+  @Test
+  void eachConnectionIsOneConsumer() throws Exception {
+    String query = "?channel=c&topic=" + topic;
+    post("/mpub?topic=" + topic, "x\n".repeat(32));
+    List<HttpClient> workers =
+        Stream.generate(() -> HttpClient.newBuilder().version(Version.HTTP_1_1).build())
+            .limit(8)
+            .toList();
+    for (int round = 0; round < 4; round++) {
+      for (HttpClient worker : workers) {
+        String received = post(worker, "/channel/receive" + query + "&max=1");
+        String receipt = new ObjectMapper().readTree(received).at("/messages/0/receipt").asText();
+        if (round < 2) {
+          assertThat(post(worker, "/channel/finish" + query + "&receipt=" + receipt))
+              .contains("\"done\":1");
+        }
+      }
+    }
+    JsonNode channel = broker.http().topicStats(topic).at("/channels/0");
+    assertThat(channel.path("client_count").asInt()).isEqualTo(8);
+    assertThat(channel.path("clients").findValuesAsText("in_flight_count"))
+        .hasSize(8)
+        .containsOnly("2");
+  }
+
+  private String post(HttpClient worker, String path) throws Exception {
+    URI uri = URI.create("http://127.0.0.1:" + broker.process().http().getPort() + path);
+    HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.noBody()).build();
+    return worker.send(request, BodyHandlers.ofString()).body();
   }
 
   @Test
