@@ -23,12 +23,18 @@ public final class HttpUrl {
 
   private static final int PORT_MAX = 65_535;
 
-  private final URI uri;
+  private final URI plain;
   private final String server;
+  private final String credentials;
 
   private HttpUrl(URI uri, String server) {
-    this.uri = uri;
+    String path = uri.getRawPath().isEmpty() ? "/" : uri.getRawPath();
+    String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
+    URI parsed = URI.create(uri.getScheme() + "://" + server + path + query);
+    String authority = uri.getAuthority();
+    this.plain = URI.create(parsed.toASCIIString());
     this.server = server;
+    this.credentials = authority.substring(0, Math.max(0, authority.lastIndexOf('@')));
   }
 
   /**
@@ -45,7 +51,7 @@ public final class HttpUrl {
       throw new IllegalArgumentException(NO_URL, broken);
     }
     Matcher parts = AUTHORITY.matcher(Objects.requireNonNullElse(uri.getRawAuthority(), ""));
-    if (!String.valueOf(uri.getScheme()).matches("https?") || !parts.matches()) {
+    if (!("http".equals(uri.getScheme()) || "https".equals(uri.getScheme())) || !parts.matches()) {
       throw new IllegalArgumentException(NO_URL);
     }
     if (uri.getHost() == null && uri.getScheme().equals("https")) {
@@ -87,13 +93,10 @@ public final class HttpUrl {
 
   /** The decoded user and password; empty if there are none. */
   String credentials() {
-    return uri.getAuthority().substring(0, Math.max(0, uri.getAuthority().lastIndexOf('@')));
+    return credentials;
   }
 
   URI withoutCredentials() {
-    String path = uri.getRawPath().isEmpty() ? "/" : uri.getRawPath();
-    String query = uri.getRawQuery() == null ? "" : "?" + uri.getRawQuery();
-    URI plain = URI.create(uri.getScheme() + "://" + server + path + query);
-    return URI.create(plain.toASCIIString());
+    return plain;
   }
 }

@@ -45,10 +45,15 @@ public final class WebRequest {
    * @throws IllegalArgumentException see {@link HttpUrl#of}
    */
   public WebRequest(String url, Duration timeout) {
-    this.url = HttpUrl.of(url);
+    this(HttpUrl.of(url), timeout);
+  }
+
+  /** For a caller that sends many requests to one URL. */
+  public WebRequest(HttpUrl url, Duration timeout) {
+    this.url = url;
     this.timeout = timeout;
-    if (!this.url.credentials().isEmpty()) {
-      byte[] credentials = this.url.credentials().getBytes(UTF_8);
+    if (!url.credentials().isEmpty()) {
+      byte[] credentials = url.credentials().getBytes(UTF_8);
       header("Authorization", "Basic " + Base64.getEncoder().encodeToString(credentials));
     }
   }

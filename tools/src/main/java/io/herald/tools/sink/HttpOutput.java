@@ -160,6 +160,7 @@ public final class HttpOutput implements Output {
   private final String userAgent;
   private List<FixedHeader> fixedHeaders;
   private List<String> addresses;
+  private Map<String, HttpUrl> postUrls;
   private HttpTargets targets;
   private Map<String, RequestTimes> times;
   private RequestTimes allTimes;
@@ -198,6 +199,7 @@ public final class HttpOutput implements Output {
   public void open() throws IOException {
     check();
     addresses = posts.isEmpty() ? gets : posts;
+    postUrls = posts.stream().distinct().collect(Collectors.toMap(Function.identity(), HttpUrl::of));
     targets = new HttpTargets(addresses, mode == Mode.EPSILON_GREEDY);
     int each =
         addresses.size() == 1 ? 0 : statusEvery; // with one address, only the total is logged
@@ -316,8 +318,10 @@ public final class HttpOutput implements Output {
   }
 
   private WebRequest request(String address, Item item) {
-    String url =
-        gets.isEmpty() ? address : address.replace(BODY, escaped(item.body())).replace("%%", "%");
+    HttpUrl url =
+        gets.isEmpty()
+            ? postUrls.get(address)
+            : HttpUrl.of(address.replace(BODY, escaped(item.body())).replace("%%", "%"));
     WebRequest request = new WebRequest(url, requestTimeout).keeping(HttpFaults.EXCERPT_BYTES);
     if (gets.isEmpty()) {
       request.post(contentType, item.body());
