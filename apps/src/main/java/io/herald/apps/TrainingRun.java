@@ -136,6 +136,7 @@ public final class TrainingRun {
         "pipe", "from", "stdin", "to", "http", "--post=" + node.url("http") + "/pub?topic=tools");
     System.setIn(console);
     herald("tail", address, "-n", "1", "tools");
+    herald("tail", address, "-n", "1", "tools", "--channel=training");
     herald("topic", "list", address, "--interval=0");
     herald("--help");
   }

@@ -3,7 +3,6 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.ActorSystem;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
 import io.herald.testkit.Await;
@@ -29,7 +28,6 @@ final class PipeLoopTest {
   private static NodeUnderTest a;
   private static NodeUnderTest b;
   private static NodeUnderTest c;
-  private static ActorSystem system;
 
   private final List<Pipe> pipes = new ArrayList<>();
   private List<String> options = List.of(); // of the next pipes
@@ -39,12 +37,10 @@ final class PipeLoopTest {
     a = new NodeUnderTest(directory.resolve("a"));
     b = new NodeUnderTest(directory.resolve("b"));
     c = new NodeUnderTest(directory.resolve("c"));
-    system = ActorSystem.create("pipe-loop-test");
   }
 
   @AfterAll
   static void stopSites() throws Exception {
-    system.terminate();
     for (NodeUnderTest site : List.of(a, b, c)) {
       site.stop();
     }
@@ -70,7 +66,7 @@ final class PipeLoopTest {
                     Stream.of(to).map(PipeLoopTest::address),
                     Stream.concat(options.stream(), Stream.of(copy)))
                 .toArray(String[]::new));
-    Pipe pipe = Pipe.start(system, input, List.of(), output);
+    Pipe pipe = Pipe.start(input, List.of(), output);
     pipes.add(pipe);
     return pipe;
   }

@@ -3,7 +3,6 @@ package io.herald.apps;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.ActorSystem;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.client.Producer;
@@ -53,17 +52,14 @@ import org.junit.jupiter.api.io.TempDir;
 final class ToolsTest {
   @TempDir private static Path directory;
   private static NodeUnderTest node;
-  private static ActorSystem system;
 
   @BeforeAll
   static void startNode() throws Exception {
     node = new NodeUnderTest(directory.resolve("data"), "--max-msg-timeout=2s");
-    system = ActorSystem.create("tools-test");
   }
 
   @AfterAll
   static void stopNode() throws Exception {
-    system.terminate();
     node.stop();
   }
 
@@ -83,7 +79,7 @@ final class ToolsTest {
     List<String> words = new ArrayList<>(List.of(options));
     words.addAll(List.of(broker(), topic));
     PartOptions.commandLine(input).parseArgs(words.toArray(String[]::new));
-    return Pipe.start(system, input, List.of(), output);
+    return Pipe.start(input, List.of(), output);
   }
 
   private static <T> T part(T part, String... options) {
@@ -260,7 +256,7 @@ final class ToolsTest {
         .parseArgs(
             "--lookupd-http-address=127.0.0.1:" + lookup.getAddress().getPort(),
             "--topic-pattern=.");
-    Pipe pipe = Pipe.start(system, input, List.of(), part(new NullOutput()));
+    Pipe pipe = Pipe.start(input, List.of(), part(new NullOutput()));
     awaitStored(pipe, 1);
     pipe.close();
     lookup.stop(0);
@@ -282,8 +278,7 @@ final class ToolsTest {
       TopicInput input = new TopicInput("test", channel);
       PartOptions.commandLine(input).parseArgs(broker(), "original");
       Pipe pipe =
-          Pipe.start(
-              system, input, List.of(), part(new TopicOutput(), broker(), "--idempotent", "copy"));
+          Pipe.start(input, List.of(), part(new TopicOutput(), broker(), "--idempotent", "copy"));
       awaitStored(pipe, 2);
       assertThat(node.get("/stats?format=json").path("producers").findValuesAsText("user_agent"))
           .as("who publishes")

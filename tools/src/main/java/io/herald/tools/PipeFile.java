@@ -1,6 +1,5 @@
 package io.herald.tools;
 
-import akka.actor.ActorSystem;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.text.TextFile;
@@ -88,7 +87,7 @@ final class PipeFile {
    *
    * @throws ParameterException if the file is invalid at startup; later errors are only logged
    */
-  void follow(ActorSystem system) throws InterruptedException {
+  void follow() throws InterruptedException {
     boolean isFirst = lastText == null;
     try {
       String text = TextFile.read(path, BYTES_MAX);
@@ -112,7 +111,7 @@ final class PipeFile {
     List<List<String>> idle = idle();
     if (!idle.isEmpty()) {
       awaitEnd(TIMEOUT);
-      idle.forEach(line -> start(system, line));
+      idle.forEach(line -> start(line));
     }
   }
 
@@ -186,7 +185,7 @@ final class PipeFile {
     return idle;
   }
 
-  private void start(ActorSystem system, List<String> line) {
+  private void start(List<String> line) {
     boolean isAlone;
     Running each;
     synchronized (this) {
@@ -196,7 +195,7 @@ final class PipeFile {
     each.retryAt = System.nanoTime() + pauseNanos;
     try {
       PipeText text = parser.apply(line); // parsed components cannot be reused
-      Pipe pipe = Pipe.start(system, text.input(), text.steps(), text.output());
+      Pipe pipe = Pipe.start(text.input(), text.steps(), text.output());
       synchronized (this) {
         each.output = text.output();
         each.pipe = pipe;

@@ -1,8 +1,5 @@
 package io.herald.tools;
 
-import akka.actor.ActorSystem;
-import com.typesafe.config.Config;
-import com.typesafe.config.ConfigFactory;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.text.Terminal;
 import io.herald.common.tls.CertificateExpiry;
@@ -34,23 +31,6 @@ final class PipeRun implements AutoCloseable {
   private static final int FAILED = 1;
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
 
-  private static final Config CONFIG =
-      ConfigFactory.parseString(
-              """
-              akka {
-                loggers = ["akka.event.slf4j.Slf4jLogger"]
-                logging-filter = "akka.event.slf4j.Slf4jLoggingFilter"
-                loglevel = WARNING
-                logger-startup-timeout = 60s
-                log-dead-letters = off
-                jvm-shutdown-hooks = off
-                coordinated-shutdown.run-by-jvm-shutdown-hook = off
-                http.server { server-header = "", remote-address-attribute = on }
-              }
-              """)
-          .withFallback(ConfigFactory.load());
-
-  private final ActorSystem system = newSystem();
   private final StopSignals signals = StopSignals.install();
   private final PrintStream err;
   private final Duration statusEvery;
@@ -68,10 +48,6 @@ final class PipeRun implements AutoCloseable {
     metrics = new Metrics(address, () -> stats.get(), certificates);
   }
 
-  static ActorSystem newSystem() {
-    return ActorSystem.create("herald-tools", CONFIG);
-  }
-
   /** Runs a single pipe; returns 0 if everything was stored, even after SIGINT or SIGTERM. */
   static int run(PrintStream err, Input input, List<Step> steps, Output output)
       throws InterruptedException {
@@ -83,7 +59,7 @@ final class PipeRun implements AutoCloseable {
   int run(Input input, List<Step> steps, Output output) throws InterruptedException {
     Pipe pipe;
     try {
-      pipe = Pipe.start(system, input, steps, output);
+      pipe = Pipe.start(input, steps, output);
     } catch (IllegalArgumentException e) {
       throw e;
     } catch (Exception e) {
@@ -129,14 +105,14 @@ final class PipeRun implements AutoCloseable {
 
   /** Runs all pipes of a file until a stop is requested; returns 0. */
   int run(PipeFile file) throws InterruptedException {
-    file.follow(system);
+    file.follow();
     signals.started();
     StopSignals.on("HUP", file::reopen);
     stats = file::stats;
     Progress progress = new Progress(err, statusEvery, stats);
     certificates.check(file::certificates);
     while (!signals.await(CHECK_INTERVAL)) {
-      file.follow(system);
+      file.follow();
       certificates.check(file::certificates);
       progress.show();
     }
@@ -150,7 +126,6 @@ final class PipeRun implements AutoCloseable {
     if (metrics != null) {
       metrics.close();
     }
-    system.terminate();
   }
 
   /**

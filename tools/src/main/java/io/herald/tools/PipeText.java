@@ -38,6 +38,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.ParameterException;
 
 /**
@@ -184,8 +185,8 @@ record PipeText(Input input, List<Step> steps, Output output) {
       CommandLine command, String separator, List<Supplier<T>> known, List<String> words) {
     for (Supplier<T> each : known) {
       T part = each.get();
-      CommandLine line = PartOptions.commandLine(part);
-      if (!words.isEmpty() && words.get(0).equals(line.getCommandName())) {
+      if (!words.isEmpty() && words.get(0).equals(name(part))) {
+        CommandLine line = PartOptions.commandLine(part);
         read(command, line, words.subList(1, words.size()));
         if (line.getMixins().get(ServerOptions.MIXIN) instanceof ServerOptions own
             && command.getMixins().get(ServerOptions.MIXIN) instanceof ServerOptions ofPipe) {
@@ -197,12 +198,14 @@ record PipeText(Input input, List<Step> steps, Output output) {
     throw unknown(command, separator, known);
   }
 
+  /** Faster than building the component's command line. */
+  private static String name(Object part) {
+    return part.getClass().getAnnotation(Command.class).name();
+  }
+
   private static ParameterException unknown(
       CommandLine command, String separator, List<? extends Supplier<?>> known) {
-    String names =
-        known.stream()
-            .map(each -> PartOptions.commandLine(each.get()).getCommandName())
-            .collect(Collectors.joining(", "));
+    String names = known.stream().map(each -> name(each.get())).collect(Collectors.joining(", "));
     return new ParameterException(
         command, "'" + separator + "' must be followed by one of: " + names);
   }

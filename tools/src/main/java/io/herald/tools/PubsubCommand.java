@@ -22,6 +22,7 @@ import akka.stream.javadsl.Flow;
 import akka.stream.javadsl.Sink;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
+import com.typesafe.config.ConfigFactory;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.akka.NsqStreams;
@@ -73,6 +74,20 @@ import picocli.CommandLine.Option;
 final class PubsubCommand extends Tool implements ServerOptions.User {
   private static final Duration HEARTBEAT = Duration.ofSeconds(30);
   private static final Duration GOODBYE = Duration.ofSeconds(2);
+
+  private static final String AKKA =
+      """
+      akka {
+        loggers = ["akka.event.slf4j.Slf4jLogger"]
+        logging-filter = "akka.event.slf4j.Slf4jLoggingFilter"
+        loglevel = WARNING
+        logger-startup-timeout = 60s
+        log-dead-letters = off
+        jvm-shutdown-hooks = off
+        coordinated-shutdown.run-by-jvm-shutdown-hook = off
+        http.server { server-header = "", remote-address-attribute = on }
+      }
+      """;
 
   @Mixin private final BrokerOptions from;
 
@@ -132,7 +147,9 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
             options);
     String host = address.host().isEmpty() ? "0.0.0.0" : address.host();
     StopSignals signals = StopSignals.install();
-    ActorSystem system = PipeRun.newSystem();
+    ActorSystem system =
+        ActorSystem.create(
+            "herald-tools", ConfigFactory.parseString(AKKA).withFallback(ConfigFactory.load()));
     BrowserCheck browsers = new BrowserCheck(allowedHosts, List.of(host), system.dispatcher());
     try {
       ServerBinding server =

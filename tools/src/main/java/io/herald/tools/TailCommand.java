@@ -13,7 +13,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** {@code nsq_tail}. Uses no pipe, and therefore no Akka, in order to start quickly. */
+/** {@code nsq_tail}. Uses no pipe, because it returns the messages beyond its limit. */
 @Command(
     abbreviateSynopsis = true,
     name = "nsq_tail",

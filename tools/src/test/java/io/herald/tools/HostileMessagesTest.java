@@ -6,7 +6,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import akka.actor.ActorSystem;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Collected;
@@ -101,7 +100,6 @@ class HostileMessagesTest {
           "bnVsbA....",
           "eyJhbGciOiJkaXIiLCJlbmMiOm51bGx9.a.b.c.d");
 
-  private static ActorSystem system;
   private static HttpServer server;
   private static DatagramSocket datagrams;
 
@@ -112,7 +110,6 @@ class HostileMessagesTest {
 
   @BeforeAll
   static void start() throws IOException {
-    system = ActorSystem.create("hostile-messages");
     InetAddress local = InetAddress.getLoopbackAddress();
     datagrams = new DatagramSocket(0, local);
     server = HttpServer.create(new InetSocketAddress(local, 0), 0);
@@ -132,7 +129,6 @@ class HostileMessagesTest {
   static void stop() {
     server.stop(0);
     datagrams.close();
-    system.terminate();
   }
 
   private Item add(String body, long timestampNanos) {
@@ -195,7 +191,7 @@ class HostileMessagesTest {
   }
 
   private static void move(Input input, List<Step> steps, Output output) throws Exception {
-    try (Pipe pipe = Pipe.start(system, input, steps, output)) {
+    try (Pipe pipe = Pipe.start(input, steps, output)) {
       pipe.ended().toCompletableFuture().get(2, TimeUnit.MINUTES);
     }
   }

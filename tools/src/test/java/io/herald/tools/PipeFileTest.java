@@ -5,7 +5,6 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
@@ -18,9 +17,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
@@ -28,21 +25,10 @@ import picocli.CommandLine.ParameterException;
 
 /** Pipes whose file changes while they run. */
 class PipeFileTest {
-  private static ActorSystem system;
 
   @TempDir private Path directory;
 
   private PipeFile pipes;
-
-  @BeforeAll
-  static void start() {
-    system = ActorSystem.create("pipe-file-test");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
-  }
 
   @AfterEach
   void close() throws Exception {
@@ -61,7 +47,7 @@ class PipeFileTest {
       CommandLine command = PartOptions.commandLine(new PipeCommand(System.err));
       pipes = new PipeFile(command, file("pipes"), Duration.ofMillis(1));
     }
-    pipes.follow(system);
+    pipes.follow();
   }
 
   private Path file(String name) {
@@ -119,7 +105,7 @@ class PipeFileTest {
     log("error 1");
     awaitStored("a", "error 1");
     Files.delete(file("pipes"));
-    pipes.follow(system);
+    pipes.follow();
     follow();
     log("error 2");
     follow("from files x to nothing"); // even after an empty file, the error is only logged
@@ -178,7 +164,7 @@ class PipeFileTest {
     Await.until(
         "three pipes have failed and been closed",
         () -> {
-          pipes.follow(system);
+          pipes.follow();
           return closes.get() >= 3;
         });
   }

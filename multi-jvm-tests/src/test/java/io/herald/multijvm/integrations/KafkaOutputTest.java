@@ -3,7 +3,6 @@ package io.herald.multijvm.integrations;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
@@ -31,7 +30,6 @@ import org.junit.jupiter.api.Test;
 class KafkaOutputTest {
   private static final long OLD_MILLIS = 1_600_000_000_000L;
   private static KafkaProcess kafka;
-  private static ActorSystem system;
 
   private Pipe pipe;
   private Feed feed;
@@ -39,12 +37,10 @@ class KafkaOutputTest {
   @BeforeAll
   static void startKafka() throws Exception {
     kafka = KafkaProcess.start("auto.create.topics.enable=false", "log.retention.ms=-1");
-    system = ActorSystem.create("kafka-output-test");
   }
 
   @AfterAll
   static void stopKafka() throws Exception {
-    system.terminate();
     kafka.close();
   }
 
@@ -137,6 +133,6 @@ class KafkaOutputTest {
           @Override
           public void close(Duration timeout) {}
         };
-    pipe = Pipe.start(system, input, List.of(), output);
+    pipe = Pipe.start(input, List.of(), output);
   }
 }

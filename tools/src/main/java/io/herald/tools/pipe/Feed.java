@@ -1,12 +1,5 @@
 package io.herald.tools.pipe;
 
-import akka.stream.Attributes;
-import akka.stream.Outlet;
-import akka.stream.SourceShape;
-import akka.stream.stage.AbstractOutHandler;
-import akka.stream.stage.AsyncCallback;
-import akka.stream.stage.GraphStage;
-import akka.stream.stage.GraphStageLogic;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
@@ -14,12 +7,11 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.LongAdder;
 
 /**
- * The queue between inputs and steps. Any thread may offer items; items are emitted in priority
+ * The queue between inputs and steps. Any thread may offer items; items are taken in priority
  * order. Its size is limited, because inputs limit their unacknowledged items.
  */
-public final class Feed extends GraphStage<SourceShape<List<Item>>> {
-  private final Outlet<List<Item>> out = Outlet.create("items");
-  private final SourceShape<List<Item>> shape = SourceShape.of(out);
+public final class Feed {
+  private final Runnable onChange;
   private final LongAdder rejected = new LongAdder();
 
   // Guarded by this.
@@ -28,12 +20,16 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   private boolean isComplete;
   private boolean isDeclined;
   private Exception failure;
-  private AsyncCallback<Feed> callback;
+
+  /** {@code onChange} is called when items arrive or the feed ends; it must not block. */
+  public Feed(Runnable onChange) {
+    this.onChange = onChange;
+  }
 
   /** Adds items, which take priority over all items with a higher {@code rank}. */
   public synchronized void offer(int rank, List<Item> items) {
     waiting.computeIfAbsent(rank, any -> new ArrayDeque<>()).add(items);
-    signal();
+    onChange.run();
   }
 
   /** Sets the number of inputs. The feed completes when all inputs have completed. */
@@ -82,62 +78,16 @@ public final class Feed extends GraphStage<SourceShape<List<Item>>> {
   /** Ends the feed, even if inputs have not completed. */
   synchronized void close() {
     isComplete = true;
-    signal();
+    onChange.run();
   }
 
-  private void signal() {
-    if (callback != null) {
-      callback.invoke(this);
-    }
+  /** Whether the feed has ended, and all items have been taken. */
+  synchronized boolean isExhausted() {
+    return isComplete && waiting.values().stream().allMatch(ArrayDeque::isEmpty);
   }
 
-  @Override
-  public SourceShape<List<Item>> shape() {
-    return shape;
-  }
-
-  @Override
-  public GraphStageLogic createLogic(Attributes attributes) {
-    return new GraphStageLogic(shape) {
-      {
-        setHandler(
-            out,
-            new AbstractOutHandler() {
-              @Override
-              public void onPull() {
-                next();
-              }
-            });
-      }
-
-      @Override
-      public void preStart() {
-        synchronized (Feed.this) {
-          callback = createAsyncCallback(feed -> next());
-        }
-        next();
-      }
-
-      private void next() {
-        if (!isAvailable(out)) {
-          return;
-        }
-        List<Item> first;
-        boolean isOver;
-        synchronized (Feed.this) {
-          first = poll();
-          isOver = first == null && isComplete;
-        }
-        if (first != null) {
-          push(out, first);
-        } else if (isOver) {
-          complete(out);
-        }
-      }
-    };
-  }
-
-  private List<Item> poll() {
+  /** Takes the most urgent items; null if none wait. */
+  synchronized List<Item> poll() {
     for (ArrayDeque<List<Item>> rank : waiting.values()) {
       if (!rank.isEmpty()) {
         return rank.remove();

@@ -1,8 +1,5 @@
 package io.herald.tools.pipe;
 
-import akka.Done;
-import akka.actor.ActorSystem;
-import akka.pattern.Patterns;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Output.Failure;
@@ -22,6 +19,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
@@ -50,8 +49,7 @@ final class OutputWriter {
   static final long BATCH_BYTES = 8 << 20;
 
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
-  private static final CompletionStage<Done> DONE =
-      CompletableFuture.completedStage(Done.getInstance());
+  private static final CompletionStage<Void> DONE = CompletableFuture.completedStage(null);
   private static final Backoff BACKOFF =
       new Backoff(Duration.ofMillis(500), Duration.ofSeconds(30));
   private static final Backoff REDELIVERY = new Backoff(BACKOFF.min(), Duration.ofMinutes(15));
@@ -77,23 +75,22 @@ final class OutputWriter {
   /** What counts as large until the output has accepted an item. */
   private static final int LARGE_BYTES = 32 << 10;
 
-  private final ActorSystem system;
   private final Output output;
   private final Consumer<Exception> onAbandon;
   private final Suspects suspects;
   private final BlockedTargets blocked;
 
   /** The newest unfinished write of each key. */
-  private final Map<String, CompletableFuture<Done>> writes = new ConcurrentHashMap<>();
+  private final Map<String, CompletableFuture<Void>> writes = new ConcurrentHashMap<>();
 
   /** The retries that do not stop the pipe. One that has failed stays, and fails the pipe. */
-  private final Set<CompletableFuture<Done>> setAside = ConcurrentHashMap.newKeySet();
+  private final Set<CompletableFuture<Void>> setAside = ConcurrentHashMap.newKeySet();
 
   /**
    * Suspects are retried in sequence, in as many queues as the output has concurrent writes,
    * because an outage makes every item a suspect. Holds the end of each queue; guarded by itself.
    */
-  private final Queue<CompletionStage<Done>> suspectQueues = new ArrayDeque<>();
+  private final Queue<CompletionStage<Void>> suspectQueues = new ArrayDeque<>();
 
   private final LongAdder stored = new LongAdder();
   private final LongAdder skipped = new LongAdder();
@@ -112,8 +109,7 @@ final class OutputWriter {
   private volatile boolean isClosing; // pending items are no longer awaited
 
   /** {@code onAbandon} learns why the pipe will end without having stored an item. */
-  OutputWriter(ActorSystem system, Output output, Consumer<Exception> onAbandon) {
-    this.system = system;
+  OutputWriter(Output output, Consumer<Exception> onAbandon) {
     this.output = output;
     this.onAbandon = onAbandon;
     this.suspects = new Suspects(this::target);
@@ -129,35 +125,34 @@ final class OutputWriter {
   }
 
   /** Writes items once the earlier writes of their keys have ended, including retries in place. */
-  CompletionStage<Done> write(List<Item> items) {
+  CompletionStage<Void> write(List<Item> items) {
     if (!output.needsKeyOrder()) {
       return write(items, 0);
     }
-    CompletableFuture<Done> own = new CompletableFuture<>();
-    Set<CompletableFuture<Done>> earlier = new HashSet<>();
+    CompletableFuture<Void> own = new CompletableFuture<>();
+    Set<CompletableFuture<Void>> earlier = new HashSet<>();
     for (Item item : items) {
-      CompletableFuture<Done> previous = item.key().isEmpty() ? null : writes.put(item.key(), own);
+      CompletableFuture<Void> previous = item.key().isEmpty() ? null : writes.put(item.key(), own);
       if (previous != null && !previous.equals(own)) {
         earlier.add(previous);
       }
     }
     return CompletableFuture.allOf(earlier.toArray(CompletableFuture<?>[]::new))
         .thenCompose(done -> write(items, 0))
-        .thenApply(
-            done -> { // a failure ends the pipe, and the later writes never start
+        .thenRun(
+            () -> { // a failure ends the pipe, and the later writes never start
               items.forEach(item -> writes.remove(item.key(), own));
-              own.complete(done);
-              return done;
+              own.complete(null);
             });
   }
 
-  private CompletionStage<Done> write(List<Item> items, int retries) {
+  private CompletionStage<Void> write(List<Item> items, int retries) {
     List<Failure> failed = new ArrayList<>();
     return write(items, retries, failed).thenCompose(done -> setAside(items, failed, retries));
   }
 
   /** Adds to {@code failed} the items that may have caused their failure. */
-  private CompletionStage<Done> write(List<Item> all, int retries, List<Failure> failed) {
+  private CompletionStage<Void> write(List<Item> all, int retries, List<Failure> failed) {
     List<Item> items = blocked.admit(all);
     if (items.isEmpty()) {
       return DONE;
@@ -214,7 +209,7 @@ final class OutputWriter {
     }
   }
 
-  private CompletionStage<Done> failedAsAWhole(
+  private CompletionStage<Void> failedAsAWhole(
       List<Item> items, Throwable failure, int retries, List<Failure> failed) {
     Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
     if (reason instanceof Output.GoneException) {
@@ -238,7 +233,7 @@ final class OutputWriter {
   }
 
   /** Bisects a failed batch to find the items that cause the failure. */
-  private CompletionStage<Done> isolate(
+  private CompletionStage<Void> isolate(
       List<Item> items, Throwable failure, int retries, List<Failure> failed) {
     Fault fault = Fault.of(failure);
     if (items.size() == 1) {
@@ -250,10 +245,10 @@ final class OutputWriter {
     return inHalves(items, half -> write(half, 0, failed), half -> write(half, 0, failed));
   }
 
-  private static CompletionStage<Done> inHalves(
+  private static CompletionStage<Void> inHalves(
       List<Item> items,
-      Function<List<Item>, CompletionStage<Done>> first,
-      Function<List<Item>, CompletionStage<Done>> second) {
+      Function<List<Item>, CompletionStage<Void>> first,
+      Function<List<Item>, CompletionStage<Void>> second) {
     int middle = items.size() / 2;
     return first
         .apply(items.subList(0, middle))
@@ -261,7 +256,7 @@ final class OutputWriter {
   }
 
   /** Completes after the retries in place. Adds the items to set aside to {@code failed}. */
-  private CompletionStage<Done> settle(List<Failure> failures, int retries, List<Failure> failed) {
+  private CompletionStage<Void> settle(List<Failure> failures, int retries, List<Failure> failed) {
     if (failures.isEmpty()) {
       return DONE;
     }
@@ -334,7 +329,7 @@ final class OutputWriter {
   private boolean waitsForTarget(Item item) {
     String target = target(item);
     if (!target.isEmpty() && blocked.block(target, item)) {
-      CompletableFuture<Done> recovered = new CompletableFuture<>();
+      CompletableFuture<Void> recovered = new CompletableFuture<>();
       track(recovered);
       retryTarget(target, 0, backOff(0, Duration.ZERO), recovered);
     }
@@ -343,18 +338,18 @@ final class OutputWriter {
 
   /** Writes a blocked target's queue, one batch after each {@code pause}. */
   private void retryTarget(
-      String target, int retries, CompletionStage<Done> pause, CompletableFuture<Done> recovered) {
+      String target, int retries, CompletionStage<Void> pause, CompletableFuture<Void> recovered) {
     pause
-        .thenComposeAsync(done -> retryBatch(target, retries, recovered), system.dispatcher())
+        .thenComposeAsync(done -> retryBatch(target, retries, recovered))
         .exceptionally(
             failure -> {
               recovered.completeExceptionally(failure);
-              return Done.getInstance();
+              return null;
             });
   }
 
-  private CompletionStage<Done> retryBatch(
-      String target, int retries, CompletableFuture<Done> recovered) {
+  private CompletionStage<Void> retryBatch(
+      String target, int retries, CompletableFuture<Void> recovered) {
     if (isClosing) {
       blocked.release(target, item -> abandon(item, target + " is unavailable"));
     } else if (isStopping) {
@@ -364,17 +359,16 @@ final class OutputWriter {
     }
     List<Item> batch = blocked.beginRetry(target, output.batchMax(), BATCH_BYTES);
     if (batch.isEmpty()) {
-      recovered.complete(Done.getInstance());
+      recovered.complete(null);
       return DONE;
     }
     return write(batch, 0)
-        .thenApply(
-            done -> {
+        .thenRun(
+            () -> {
               int failedAgain = blocked.endRetry(target);
               int next = failedAgain == batch.size() && !isStopping ? retries + 1 : 0;
-              CompletionStage<Done> pause = failedAgain == 0 ? DONE : backOff(next, Duration.ZERO);
+              CompletionStage<Void> pause = failedAgain == 0 ? DONE : backOff(next, Duration.ZERO);
               retryTarget(target, next, pause, recovered);
-              return done;
             });
   }
 
@@ -382,7 +376,7 @@ final class OutputWriter {
    * Retries the failed items of a batch later, without delaying the others. Only new items can
    * begin an outage; otherwise, the retries of a few bad ones would pause the pipe again and again.
    */
-  private CompletionStage<Done> setAside(List<Item> batch, List<Failure> failed, int retries) {
+  private CompletionStage<Void> setAside(List<Item> batch, List<Failure> failed, int retries) {
     if (failed.isEmpty()) {
       return DONE;
     }
@@ -406,25 +400,25 @@ final class OutputWriter {
     return isOutage ? rest() : DONE;
   }
 
-  private void track(CompletionStage<Done> retry) {
-    CompletableFuture<Done> tracked = retry.toCompletableFuture();
+  private void track(CompletionStage<Void> retry) {
+    CompletableFuture<Void> tracked = retry.toCompletableFuture();
     setAside.add(tracked);
     retry.thenRun(() -> setAside.remove(tracked));
   }
 
   private void enqueue(List<Failure> failed, int retries) {
     synchronized (suspectQueues) {
-      CompletionStage<Done> previous =
+      CompletionStage<Void> previous =
           suspectQueues.size() < output.parallelism() ? DONE : suspectQueues.remove();
-      CompletionStage<Done> retry =
-          previous.thenComposeAsync(done -> retrySuspects(failed, retries), system.dispatcher());
+      CompletionStage<Void> retry =
+          previous.thenComposeAsync(done -> retrySuspects(failed, retries));
       suspectQueues.add(retry);
       track(retry);
     }
   }
 
   /** Retries as soon as another item is accepted, before a new outage can begin. */
-  private CompletionStage<Done> retrySuspects(List<Failure> failed, int retries) {
+  private CompletionStage<Void> retrySuspects(List<Failure> failed, int retries) {
     List<Item> items = failed.stream().map(Failure::item).toList();
     BooleanSupplier isOvertaken = () -> items.stream().anyMatch(suspects::isOvertaken);
     BooleanSupplier isOver = () -> isStopping || failed.stream().allMatch(this::isOutOfTime);
@@ -493,7 +487,7 @@ final class OutputWriter {
   }
 
   /** Retries after a backoff. A batch that keeps failing is halved, in case it is too large. */
-  private CompletionStage<Done> again(List<Item> items, int retries, Duration delayMin) {
+  private CompletionStage<Void> again(List<Item> items, int retries, Duration delayMin) {
     if (items.isEmpty()) {
       return DONE;
     }
@@ -511,7 +505,7 @@ final class OutputWriter {
             });
   }
 
-  private CompletionStage<Done> backOff(int retries, Duration delayMin) {
+  private CompletionStage<Void> backOff(int retries, Duration delayMin) {
     Duration pause = Collections.max(List.of(BACKOFF.delay(retries), delayMin));
     boolean wasStopping = isStopping;
     return pause(System.nanoTime() + pause.toNanos(), () -> isClosing || isStopping != wasStopping);
@@ -521,7 +515,7 @@ final class OutputWriter {
    * Backs off while the output fails every item. Otherwise, all of a topic's messages would be
    * attempted in vain and redelivered much later.
    */
-  private CompletionStage<Done> rest() {
+  private CompletionStage<Void> rest() {
     long now = System.nanoTime();
     long since = failingSince;
     if (since == 0) {
@@ -533,22 +527,26 @@ final class OutputWriter {
   }
 
   /** Ends early if {@code isOver} returns true, for example when the pipe is closing. */
-  private CompletionStage<Done> pause(long end, BooleanSupplier isOver) {
+  private CompletionStage<Void> pause(long end, BooleanSupplier isOver) {
     long wait = end - System.nanoTime();
     if (wait <= 0 || isOver.getAsBoolean()) {
       return DONE;
     }
-    return Patterns.after(
-        Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)), system, () -> pause(end, isOver));
+    Executor later = after(Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)));
+    return DONE.thenComposeAsync(done -> pause(end, isOver), later);
+  }
+
+  static Executor after(Duration delay) {
+    return CompletableFuture.delayedExecutor(delay.toNanos(), TimeUnit.NANOSECONDS);
   }
 
   /** Called after the last {@link #write}; completes when no item waits for a retry. */
-  CompletionStage<Done> drain() {
+  CompletionStage<Void> drain() {
     drainedAt = System.nanoTime();
     return afterRetries();
   }
 
-  private CompletionStage<Done> afterRetries() {
+  private CompletionStage<Void> afterRetries() {
     return setAside.isEmpty()
         ? DONE
         : CompletableFuture.allOf(setAside.toArray(CompletableFuture<?>[]::new))

@@ -1,21 +1,20 @@
 package io.herald.tools.pipe;
 
-import akka.Done;
-import akka.actor.ActorSystem;
-import akka.actor.Cancellable;
-import akka.pattern.Patterns;
-import akka.stream.javadsl.Sink;
-import akka.stream.javadsl.Source;
 import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +23,9 @@ import org.slf4j.LoggerFactory;
  * Moves items from an input through steps to an output. An item is acknowledged only after the
  * output has stored it. {@link OutputWriter} decides what happens to the others. Items with the
  * same key are written in the order in which the input offers them.
+ *
+ * <p>One thread runs the steps and starts the writes. It prepares the next batch while the output
+ * is busy, but never waits for a batch to fill.
  */
 public final class Pipe implements AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(Pipe.class);
@@ -37,15 +39,14 @@ public final class Pipe implements AutoCloseable {
   /** Items delayed by a step are released in batches at this interval. */
   private static final long PORTION_NANOS = Duration.ofMillis(50).toNanos();
 
-  /** The maximum time before delayed items are checked again in case the pipe is closing. */
-  private static final long LONGEST_WAIT_NANOS = Duration.ofMillis(250).toNanos();
-
-  private final ActorSystem system;
   private final Input input;
   private final List<Step> steps;
   private final Output output;
   private List<CertificateExpiry> certificates = List.of();
-  private final Feed feed = new Feed();
+  private final Thread thread = new Thread(this::run, "herald-pipe");
+  private final Feed feed = new Feed(this::wake);
+  private final AtomicInteger writing = new AtomicInteger();
+  private final AtomicReference<Throwable> fatal = new AtomicReference<>();
   private final OutputWriter writer;
   private final CompletableFuture<Void> ended = new CompletableFuture<>();
   private final LongAdder received = new LongAdder();
@@ -93,12 +94,11 @@ public final class Pipe implements AutoCloseable {
     }
   }
 
-  private Pipe(ActorSystem system, Input input, List<Step> steps, Output output) {
-    this.system = system;
+  private Pipe(Input input, List<Step> steps, Output output) {
     this.input = input;
     this.steps = List.copyOf(steps);
     this.output = output;
-    this.writer = new OutputWriter(system, output, feed::fail);
+    this.writer = new OutputWriter(output, feed::fail);
   }
 
   /**
@@ -106,8 +106,7 @@ public final class Pipe implements AutoCloseable {
    *
    * @throws Exception if the output, a step or the input cannot start; the output is then closed
    */
-  public static Pipe start(ActorSystem system, Input input, List<Step> steps, Output output)
-      throws Exception {
+  public static Pipe start(Input input, List<Step> steps, Output output) throws Exception {
     for (Step step : steps) {
       step.start();
     }
@@ -117,8 +116,10 @@ public final class Pipe implements AutoCloseable {
       output.close();
       throw e;
     }
-    Pipe pipe = new Pipe(system, input, steps, output);
-    pipe.run();
+    Pipe pipe = new Pipe(input, steps, output);
+    pipe.thread.setDaemon(true);
+    pipe.thread.start();
+    pipe.watchForStalls();
     try {
       input.start(pipe.feed);
     } catch (Exception e) {
@@ -128,26 +129,84 @@ public final class Pipe implements AutoCloseable {
     return pipe;
   }
 
-  private void run() {
-    Cancellable checks =
-        system
-            .scheduler()
-            .scheduleWithFixedDelay(
-                CHECK_INTERVAL, CHECK_INTERVAL, writer::warnIfStalled, system.dispatcher());
-    ended().whenComplete((done, failure) -> checks.cancel());
-    Source.fromGraph(feed)
-        .mapConcat(this::passed)
-        .mapAsync(1, this::whenDue)
-        .filter(items -> !items.isEmpty())
-        .mapConcat(this::inBatches)
-        .batchWeighted(output.batchMax(), this::weight, ArrayList<Item>::new, Pipe::joined)
-        .mapAsyncUnordered(output.parallelism(), writer::write)
-        .runWith(Sink.ignore(), system)
-        .thenCompose(done -> writer.drain())
-        .whenComplete(this::end);
+  private void watchForStalls() {
+    if (!ended.isDone()) {
+      writer.warnIfStalled();
+      OutputWriter.after(CHECK_INTERVAL).execute(this::watchForStalls);
+    }
   }
 
-  private void end(Done done, Throwable broken) {
+  private void wake() {
+    LockSupport.unpark(thread);
+  }
+
+  private void run() {
+    try {
+      moveAll();
+      if (fatal.get() == null) {
+        writer.drain().toCompletableFuture().join();
+      }
+    } catch (RuntimeException | Error e) {
+      fatal.compareAndSet(null, e);
+    }
+    end(fatal.get());
+  }
+
+  /** Returns when all items of the feed have been written, or a write has failed the pipe. */
+  private void moveAll() {
+    Queue<Portion> delayed = new ArrayDeque<>();
+    Batches batches = new Batches(output.batchMax());
+    while (fatal.get() == null) {
+      if (!batches.isEmpty() && writing.get() < output.parallelism()) {
+        write(batches.remove());
+      } else if (batches.hasFullBatch()) {
+        LockSupport.park();
+      } else if (!delayed.isEmpty()) {
+        release(delayed, batches);
+      } else {
+        List<Item> items = feed.poll();
+        if (items != null) {
+          delayed.addAll(passed(items));
+        } else if (batches.isEmpty() && writing.get() == 0 && feed.isExhausted()) {
+          return;
+        } else {
+          LockSupport.park();
+        }
+      }
+    }
+  }
+
+  private void write(List<Item> batch) {
+    writing.incrementAndGet();
+    writer
+        .write(batch)
+        .whenComplete(
+            (done, failure) -> {
+              if (failure == null) {
+                writing.decrementAndGet();
+              } else { // it stays counted, so that no further write starts
+                fatal.compareAndSet(null, failure);
+              }
+              wake();
+            });
+  }
+
+  /** Moves the first portion to the batches if it is due, and otherwise waits for a while. */
+  private void release(Queue<Portion> delayed, Batches batches) {
+    List<Item> items = delayed.element().items();
+    long wait = delayed.element().dueNanos() - System.nanoTime();
+    if (wait <= 0 || items.isEmpty()) {
+      batches.add(items);
+    } else if (writer.isStopping()) { // return items to the input; write the rest immediately
+      batches.add(items.stream().filter(item -> !item.receipt().retry(Duration.ZERO)).toList());
+    } else {
+      LockSupport.parkNanos(wait);
+      return;
+    }
+    delayed.remove();
+  }
+
+  private void end(Throwable broken) {
     Throwable failure = broken == null ? feed.failure() : broken;
     if (Output.GoneException.isNormal(failure)) {
       feed.decline();
@@ -155,7 +214,7 @@ public final class Pipe implements AutoCloseable {
     writer.outputClosing();
     try {
       output.close();
-    } catch (Exception e) {
+    } catch (Exception | Error e) {
       LOG.error("cannot close {}: {}", output, OutputWriter.explained(e));
       ended.completeExceptionally(e);
       return;
@@ -215,19 +274,6 @@ public final class Pipe implements AutoCloseable {
     return longest;
   }
 
-  private CompletionStage<List<Item>> whenDue(Portion portion) {
-    long wait = portion.dueNanos() - System.nanoTime();
-    if (wait <= 0 || portion.items().isEmpty()) {
-      return CompletableFuture.completedStage(portion.items());
-    }
-    if (writer.isStopping()) { // return items to the input; write the rest immediately
-      return CompletableFuture.completedStage(
-          portion.items().stream().filter(item -> !item.receipt().retry(Duration.ZERO)).toList());
-    }
-    return Patterns.after(
-        Duration.ofNanos(Math.min(wait, LONGEST_WAIT_NANOS)), system, () -> whenDue(portion));
-  }
-
   private Optional<Item> pass(Item item) {
     Optional<Item> changed = Optional.of(item);
     for (Step step : steps) {
@@ -249,34 +295,6 @@ public final class Pipe implements AutoCloseable {
       }
     }
     return changed;
-  }
-
-  private List<List<Item>> inBatches(List<Item> items) {
-    int most = output.batchMax();
-    if (items.size() <= most) {
-      return List.of(items);
-    }
-    List<List<Item>> batches = new ArrayList<>();
-    for (int from = 0; from < items.size(); from += most) {
-      batches.add(items.subList(from, Math.min(items.size(), from + most)));
-    }
-    return batches;
-  }
-
-  /**
-   * A batch is full when it reaches the output's item limit or {@link OutputWriter#BATCH_BYTES}.
-   */
-  private long weight(List<Item> items) {
-    long bytes = 0;
-    for (Item item : items) {
-      bytes += item.body().length;
-    }
-    return Math.max(items.size(), bytes * output.batchMax() / OutputWriter.BATCH_BYTES);
-  }
-
-  private static List<Item> joined(List<Item> items, List<Item> more) {
-    items.addAll(more);
-    return items;
   }
 
   public Stats stats() {
@@ -306,18 +324,21 @@ public final class Pipe implements AutoCloseable {
   @Override
   public void close() {
     writer.stop();
+    wake();
     input.close(ended.isDone() ? Duration.ZERO : GOODBYE);
     writer.close();
     feed.close();
-    Cancellable limit =
-        system
-            .scheduler()
-            .scheduleOnce(LAST_RESPONSE_TIMEOUT, output::abandon, system.dispatcher());
+    OutputWriter.after(LAST_RESPONSE_TIMEOUT)
+        .execute(
+            () -> {
+              if (!ended.isDone()) {
+                output.abandon();
+              }
+            });
     try {
       ended.join();
     } catch (CompletionException e) {
       LOG.warn("the pipe to {} ended early: {}", output, OutputWriter.explained(e.getCause()));
     }
-    limit.cancel();
   }
 }

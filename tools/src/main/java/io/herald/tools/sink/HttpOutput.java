@@ -199,7 +199,8 @@ public final class HttpOutput implements Output {
   public void open() throws IOException {
     check();
     addresses = posts.isEmpty() ? gets : posts;
-    postUrls = posts.stream().distinct().collect(Collectors.toMap(Function.identity(), HttpUrl::of));
+    postUrls =
+        posts.stream().distinct().collect(Collectors.toMap(Function.identity(), HttpUrl::of));
     targets = new HttpTargets(addresses, mode == Mode.EPSILON_GREEDY);
     int each =
         addresses.size() == 1 ? 0 : statusEvery; // with one address, only the total is logged

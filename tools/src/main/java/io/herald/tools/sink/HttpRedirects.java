@@ -46,7 +46,8 @@ final class HttpRedirects {
         .thenCompose(
             first ->
                 follow(client, request, first, REDIRECTS_MAX)
-                    .thenApply(last -> last == first || hasReceivedMessage(first, last) ? last : first));
+                    .thenApply(
+                        last -> last == first || hasReceivedMessage(first, last) ? last : first));
   }
 
   private static CompletionStage<WebResponse> follow(

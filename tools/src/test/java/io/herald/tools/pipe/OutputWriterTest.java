@@ -3,7 +3,6 @@ package io.herald.tools.pipe;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
 import io.herald.tools.pipe.Output.Failure;
 import java.io.IOException;
@@ -16,13 +15,11 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** The target of each item is the first letter of its ID. */
 class OutputWriterTest {
-  private final ActorSystem system = ActorSystem.create("output-writer-test");
   private final List<String> stored = new CopyOnWriteArrayList<>();
   private final List<String> rejected = new CopyOnWriteArrayList<>();
   private final List<String> abandoned = new CopyOnWriteArrayList<>();
@@ -32,11 +29,6 @@ class OutputWriterTest {
   private volatile boolean takesBack;
   private volatile boolean isDown = true;
   private OutputWriter writer;
-
-  @AfterEach
-  void stop() {
-    system.terminate();
-  }
 
   private void start(Function<List<Item>, CompletionStage<List<Failure>>> receiver) {
     Output output =
@@ -56,7 +48,7 @@ class OutputWriterTest {
             return 2;
           }
         };
-    writer = new OutputWriter(system, output, problems::add);
+    writer = new OutputWriter(output, problems::add);
   }
 
   private CompletionStage<List<Failure>> blockingA(List<Item> items) {

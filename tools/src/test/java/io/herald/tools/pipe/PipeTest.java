@@ -4,7 +4,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,8 +19,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -29,17 +26,6 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class PipeTest {
-  private static ActorSystem system;
-
-  @BeforeAll
-  static void start() {
-    system = ActorSystem.create("pipe-test");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
-  }
 
   /** Offers several items immediately, one per batch. */
   private record Some(int rank, String name, int count, Receipt receipt) implements Input {
@@ -94,7 +80,7 @@ class PipeTest {
           public void close(Duration timeout) {}
         };
     Input inputs = MergedInput.of(List.of(new Some(5, "slow", 100, Receipt.NONE), urgent));
-    try (Pipe pipe = Pipe.start(system, inputs, List.of(), output)) {
+    try (Pipe pipe = Pipe.start(inputs, List.of(), output)) {
       pipe.ended().toCompletableFuture().join();
       List<String> texts = output.texts();
       assertThat(texts).hasSize(200);
@@ -104,12 +90,26 @@ class PipeTest {
   }
 
   @Test
+  void aStepThatCannotLoadItsLibraryEndsThePipe() throws Exception {
+    Step broken =
+        item -> {
+          throw new NoClassDefFoundError("codec");
+        };
+    Collected output = new Collected();
+    try (Pipe pipe = Pipe.start(new Some(0, "", 3, Receipt.NONE), List.of(broken), output)) {
+      assertThatThrownBy(pipe.ended().toCompletableFuture()::join)
+          .hasCauseInstanceOf(NoClassDefFoundError.class);
+      assertThat(pipe.stats().rejected()).isZero();
+    }
+    assertThat(output.items()).isEmpty();
+  }
+
+  @Test
   void itemsThatAStepDelaysComeLaterInOrder() throws Exception {
     Collected output = new Collected();
     long before = System.nanoTime();
     try (Pipe pipe =
         Pipe.start(
-            system,
             new Some(0, "", 40, Receipt.NONE),
             List.of(new Delaying(Duration.ofMillis(10))),
             output)) {
@@ -133,11 +133,7 @@ class PipeTest {
         };
     Collected output = new Collected();
     Pipe pipe =
-        Pipe.start(
-            system,
-            new Some(0, "", 3, receipt),
-            List.of(new Delaying(Duration.ofHours(1))),
-            output);
+        Pipe.start(new Some(0, "", 3, receipt), List.of(new Delaying(Duration.ofHours(1))), output);
     pipe.close();
     assertThat(givenBack).hasValue(3);
     assertThat(output.items()).isEmpty();
@@ -157,7 +153,7 @@ class PipeTest {
           public void close(Duration timeout) {}
         };
     Collected output = new Collected();
-    try (Pipe pipe = Pipe.start(system, failing, List.of(), output)) {
+    try (Pipe pipe = Pipe.start(failing, List.of(), output)) {
       assertThatThrownBy(() -> pipe.ended().toCompletableFuture().join())
           .isInstanceOf(CompletionException.class)
           .hasRootCauseMessage("a line was lost");
@@ -204,7 +200,7 @@ class PipeTest {
           }
         };
     int count = 10_000;
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", count, requeued), List.of(), busy)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", count, requeued), List.of(), busy)) {
       Await.pass(Duration.ofSeconds(1));
       assertThat(asked).hasValueLessThan(count / 10);
       isBusy.set(false);
@@ -234,7 +230,7 @@ class PipeTest {
                     ? List.of(new Output.Failure(items.get(0), "403", Fault.DESTINATION))
                     : List.of());
 
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, receipt), List.of(), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 3, receipt), List.of(), output)) {
       pipe.ended().toCompletableFuture().join();
       assertThat(pipe.stats().stored()).isEqualTo(3);
     }
@@ -260,7 +256,7 @@ class PipeTest {
   @CsvSource({"SUSPECT, 1", "EITHER, 0"})
   void laterItemsOvertakeOneThatMayBeBad(Fault fault, int rejected) throws Exception {
     Output output = new Failing("0"::equals, fault);
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
       Await.until("the others are stored", () -> pipe.stats().stored() == 2);
       Await.until(
           "it is retried", pipe::stats, stats -> stats.failedAttempts() + stats.rejected() > 1);
@@ -272,7 +268,7 @@ class PipeTest {
   void nothingIsRejectedWhileEveryItemIsASuspect() throws Exception {
     AtomicInteger writes = new AtomicInteger();
     Output output = new Failing(any -> writes.incrementAndGet() <= 4, Fault.SUSPECT);
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
       pipe.ended().toCompletableFuture().join();
       assertThat(pipe.stats().stored()).isEqualTo(3);
     }
@@ -282,7 +278,7 @@ class PipeTest {
   @Tag("long")
   void aPipeFailsIfItsLastItemRemainsASuspect() throws Exception {
     Output output = new Failing("2"::equals, Fault.SUSPECT);
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 3, Receipt.NONE), List.of(), output)) {
       assertThatThrownBy(() -> pipe.ended().toCompletableFuture().join())
           .hasMessageContaining("did not accept all messages");
       assertThat(pipe.stats().rejected()).isZero();
@@ -326,7 +322,7 @@ class PipeTest {
             return true;
           }
         };
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 1500, requeued), List.of(), picky)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 1500, requeued), List.of(), picky)) {
       Await.until("the good items are stored", () -> pipe.stats().stored() == 500);
       assertThat(pipe.stats().failedAttempts()).isEqualTo(1000);
     }
@@ -337,7 +333,7 @@ class PipeTest {
   void aPipeIsBehindOnlyWhileSomethingWaits() throws Exception {
     CompletableFuture<Void> opened = new CompletableFuture<>();
     Collected output = new Collected(10, opened);
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 5, Receipt.NONE), List.of(), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 5, Receipt.NONE), List.of(), output)) {
       Await.until("it is behind", pipe::stats, stats -> stats.lagNanos() > 0);
       opened.complete(null);
       pipe.ended().toCompletableFuture().join();
@@ -362,7 +358,7 @@ class PipeTest {
             return List.of();
           }
         };
-    try (Pipe pipe = Pipe.start(system, new Some(0, "", 1, Receipt.NONE), List.of(), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 1, Receipt.NONE), List.of(), output)) {
       pipe.ended().toCompletableFuture().get(Await.limitMillis(), TimeUnit.MILLISECONDS);
     }
     assertThat(stored).containsExactly("0");
@@ -381,7 +377,7 @@ class PipeTest {
           @Override
           public void close(Duration timeout) {}
         };
-    try (Pipe pipe = Pipe.start(system, input, List.of(), new Collected())) {
+    try (Pipe pipe = Pipe.start(input, List.of(), new Collected())) {
       pipe.ended().toCompletableFuture().join();
       assertThat(pipe.stats().received()).isEqualTo(3);
       assertThat(pipe.stats().rejected()).isOne();
@@ -408,7 +404,7 @@ class PipeTest {
             ? new Output.GoneException("closed")
             : new Output.GoneException("full", new IOException());
     Output output = items -> CompletableFuture.failedStage(gone);
-    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+    try (Pipe pipe = Pipe.start(input, List.of(), output)) {
       assertThatThrownBy(() -> pipe.ended().toCompletableFuture().join()).hasCause(gone);
       assertThat(started.join().isDeclined()).isEqualTo(hasLeft);
     }
@@ -434,8 +430,7 @@ class PipeTest {
             isClosed.set(true);
           }
         };
-    assertThatThrownBy(
-            () -> Pipe.start(system, new Some(0, "", 1, Receipt.NONE), List.of(), output))
+    assertThatThrownBy(() -> Pipe.start(new Some(0, "", 1, Receipt.NONE), List.of(), output))
         .hasMessage("no such host");
     assertThat(isClosed).isTrue();
   }
@@ -457,9 +452,7 @@ class PipeTest {
           }
         };
     assertThatThrownBy(
-            () ->
-                Pipe.start(
-                    system, new Some(0, "", 5, Receipt.NONE), List.of(broken), new Collected()))
+            () -> Pipe.start(new Some(0, "", 5, Receipt.NONE), List.of(broken), new Collected()))
         .hasMessage("no key");
     assertThat(passed).isEmpty();
   }
@@ -487,8 +480,7 @@ class PipeTest {
           }
         };
     Step evenAndOdd = item -> Optional.of(item.withKey("k" + Integer.parseInt(item.text()) % 2));
-    try (Pipe pipe =
-        Pipe.start(system, new Some(0, "", 6, Receipt.NONE), List.of(evenAndOdd), output)) {
+    try (Pipe pipe = Pipe.start(new Some(0, "", 6, Receipt.NONE), List.of(evenAndOdd), output)) {
       Await.until("the odd items", pipe::stats, stats -> stats.stored() >= 3);
       firstWrite.completeExceptionally(new IOException("unreachable"));
       pipe.ended().toCompletableFuture().join();

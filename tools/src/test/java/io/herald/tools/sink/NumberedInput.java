@@ -2,7 +2,6 @@ package io.herald.tools.sink;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import akka.actor.ActorSystem;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
@@ -73,14 +72,9 @@ final class NumberedInput implements Input {
 
   /** Moves all of them, and returns why some could not be stored, by their bodies. */
   Map<String, String> moveTo(Output output) throws Exception {
-    ActorSystem system = ActorSystem.create("test");
-    try {
-      Pipe pipe = Pipe.start(system, this, List.of(), output);
-      pipe.ended().toCompletableFuture().get(1, TimeUnit.MINUTES);
-      return rejected;
-    } finally {
-      system.terminate();
-    }
+    Pipe pipe = Pipe.start(this, List.of(), output);
+    pipe.ended().toCompletableFuture().get(1, TimeUnit.MINUTES);
+    return rejected;
   }
 
   @Override

@@ -2,7 +2,6 @@ package io.herald.tools.sink;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.ActorSystem;
 import io.herald.testkit.Await;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
@@ -63,7 +62,6 @@ public abstract class OutputContract {
     void close() throws IOException;
   }
 
-  private final ActorSystem system = ActorSystem.create("output-contract");
   private final Source source = new Source();
   private final List<String> good = new ArrayList<>();
   private Receiver receiver;
@@ -85,7 +83,6 @@ public abstract class OutputContract {
     if (receiver != null) {
       receiver.close();
     }
-    system.terminate();
   }
 
   @Test
@@ -114,7 +111,7 @@ public abstract class OutputContract {
 
   private void start(Trouble trouble) throws Exception {
     receiver = receiver(trouble);
-    pipe = Pipe.start(system, source, List.of(), receiver.output());
+    pipe = Pipe.start(source, List.of(), receiver.output());
   }
 
   private void outlasts(Trouble trouble) throws Exception {

@@ -2,7 +2,6 @@ package io.herald.tools.source;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.actor.ActorSystem;
 import io.herald.tools.pipe.Collected;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Pipe;
@@ -32,12 +31,9 @@ class FilesInputTest {
     PartOptions.commandLine(input)
         .parseArgs(directory + "/*", "--positions=" + directory.resolve("positions"));
     Collected output = new Collected();
-    ActorSystem system = ActorSystem.create("files-test");
-    try (Pipe pipe = Pipe.start(system, input, List.of(rejecting), output)) {
+    try (Pipe pipe = Pipe.start(input, List.of(rejecting), output)) {
       output.await(2);
       assertThat(pipe.stats().rejected()).isEqualTo(2);
-    } finally {
-      system.terminate();
     }
     assertThat(output.texts()).containsExactly("good", "last");
     assertThat(Files.readAllLines(directory.resolve("positions.rejects")))
@@ -54,13 +50,10 @@ class FilesInputTest {
         .parseArgs(
             directory + "/*.log", "--positions=" + directory + "/positions", "--close-idle=1h");
     Collected output = new Collected();
-    ActorSystem system = ActorSystem.create("files-test");
-    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+    try (Pipe pipe = Pipe.start(input, List.of(), output)) {
       output.await(2);
       assertThat(pipe.stats().rejected()).isZero();
       Files.delete(deleted);
-    } finally {
-      system.terminate();
     }
     assertThat(directory.resolve("positions.rejects")).hasContent("two\n");
   }

@@ -60,7 +60,7 @@ abstract class FollowedFilesFixture {
         new FollowedFile.Target(
             options.lines.window(),
             new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add),
-            new Feed(),
+            new Feed(() -> {}),
             true,
             options.lines,
             options.records,

@@ -291,7 +291,7 @@ class RotationTest {
         new FollowedFile.Target(
             options.window(),
             new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}),
-            new Feed(),
+            new Feed(() -> {}),
             true,
             options,
             records,

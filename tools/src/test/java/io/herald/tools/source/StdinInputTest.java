@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
-import akka.actor.ActorSystem;
 import io.herald.tools.pipe.Collected;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
@@ -26,27 +25,14 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class StdinInputTest {
-  private static ActorSystem system;
 
   @TempDir private Path directory;
-
-  @BeforeAll
-  static void start() {
-    system = ActorSystem.create("stdin-test");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
-  }
 
   private static List<Item> run(String text, List<Step> steps, String... options) throws Exception {
     Collected output = new Collected();
@@ -58,7 +44,7 @@ class StdinInputTest {
       throws Exception {
     StdinInput input = new StdinInput(new ByteArrayInputStream(text.getBytes(UTF_8)));
     PartOptions.commandLine(input).parseArgs(options);
-    try (Pipe pipe = Pipe.start(system, input, steps, output)) {
+    try (Pipe pipe = Pipe.start(input, steps, output)) {
       pipe.ended().toCompletableFuture().join();
     }
   }
@@ -86,7 +72,7 @@ class StdinInputTest {
     StdinInput input = new StdinInput(new PipedInputStream(program));
     PartOptions.commandLine(input).parseArgs("--multiline", "--multiline-wait=50ms");
     Collected output = new Collected();
-    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+    try (Pipe pipe = Pipe.start(input, List.of(), output)) {
       try (program) {
         program.write("failed\n\tat a.B(C.java:1)\n".getBytes(UTF_8));
         program.flush();
@@ -178,7 +164,7 @@ class StdinInputTest {
     StdinInput input = new StdinInput(slow);
     PartOptions.commandLine(input).parseArgs();
     Collected output = new Collected();
-    try (Pipe pipe = Pipe.start(system, input, List.of(), output)) {
+    try (Pipe pipe = Pipe.start(input, List.of(), output)) {
       pipe.ended().toCompletableFuture().join();
     }
     assertThat(output.texts()).containsExactly("K\u00f6ln", "paid");
@@ -198,7 +184,7 @@ class StdinInputTest {
       StdinInput input = new StdinInput(new PipedInputStream(program));
       PartOptions.commandLine(input).parseArgs("--rejects=" + rejects);
       program.write("one\ntwo\nthr".getBytes(UTF_8));
-      Pipe pipe = Pipe.start(system, input, List.of(watching), new Collected(10, outage));
+      Pipe pipe = Pipe.start(input, List.of(watching), new Collected(10, outage));
       isRead.join();
       input.close(Duration.ZERO);
       outage.complete(null);

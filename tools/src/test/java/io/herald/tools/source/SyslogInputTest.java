@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import akka.actor.ActorSystem;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.testkit.Await;
@@ -30,8 +29,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -40,19 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
 class SyslogInputTest {
   private static final ObjectMapper JSON = new ObjectMapper();
 
-  private static ActorSystem system;
-
   @TempDir private Path directory;
-
-  @BeforeAll
-  static void start() {
-    system = ActorSystem.create("syslog-test");
-  }
-
-  @AfterAll
-  static void stop() {
-    system.terminate();
-  }
 
   /** A pipe from syslog to a list. */
   private record Receiving(SyslogInput input, Pipe pipe, Collected output)
@@ -61,7 +46,7 @@ class SyslogInputTest {
       SyslogInput input = new SyslogInput();
       PartOptions.commandLine(input).parseArgs(options);
       Collected output = new Collected();
-      return new Receiving(input, Pipe.start(system, input, List.of(), output), output);
+      return new Receiving(input, Pipe.start(input, List.of(), output), output);
     }
 
     InetSocketAddress address(int index) {
