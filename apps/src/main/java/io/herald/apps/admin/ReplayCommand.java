@@ -8,7 +8,6 @@ import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SelectForReplay.Omitted;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Retries;
-import io.herald.common.text.TimeText;
 import io.herald.http.response.Replayed;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -42,18 +41,8 @@ public final class ReplayCommand implements Callable<Integer> {
       names = "--from",
       required = true,
       paramLabel = "POSITION",
-      description =
-          "The start of the range: " + TimeText.FORMS + "; or beginning, offset:N or id:ID.")
+      description = RangeFilter.FROM_HELP)
   private String from;
-
-  @Option(
-      names = "--to",
-      paramLabel = "TIME",
-      description = "The end of the range, as a time. [now]")
-  private String to;
-
-  @Option(names = "--partition", paramLabel = "N", description = "Only this partition. [all]")
-  private Integer partition;
 
   @Option(
       names = "--limit",
@@ -77,7 +66,7 @@ public final class ReplayCommand implements Callable<Integer> {
   private String resume;
 
   @ArgGroup(exclusive = false, validate = false, heading = ContentFilter.HEADING, order = 10)
-  private ContentFilter filter = new ContentFilter();
+  private RangeFilter filter = new RangeFilter();
 
   @Mixin private NodeOptions node;
 
@@ -101,10 +90,7 @@ public final class ReplayCommand implements Callable<Integer> {
     once = once == null ? UUID.randomUUID().toString() : once;
     RequestTarget target =
         filter
-            .addTo(channel.subject().to("replay"))
-            .with("from", node.position("--from", from))
-            .with("to", node.rangeEnd("--to", to))
-            .with("partition", partition)
+            .addTo(channel.subject().to("replay"), from, node)
             .with("once", once)
             .with("dry_run", dryRun);
     NodeResponses nodes = node.ask(channel.subject().to("config"));

@@ -7,7 +7,6 @@ import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.common.text.TimeText;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.Found;
 import java.io.PrintStream;
@@ -35,26 +34,14 @@ public final class SearchCommand implements Callable<Integer> {
   @Parameters(index = "1", arity = "0..1", paramLabel = "TEXT", description = "Same as --contains.")
   private String text;
 
-  private static final class Filters extends ContentFilter {
-    @Option(
-        names = "--from",
-        paramLabel = "POSITION",
-        description =
-            "The start of the range: " + TimeText.FORMS + "; or offset:N or id:ID. [the oldest]")
-    private String from;
-
-    @Option(
-        names = "--to",
-        paramLabel = "TIME",
-        description = "The end of the range, as a time. [now]")
-    private String to;
-  }
+  @Option(
+      names = "--from",
+      paramLabel = "POSITION",
+      description = RangeFilter.FROM_HELP + " [beginning]")
+  private String from;
 
   @ArgGroup(exclusive = false, validate = false, heading = ContentFilter.HEADING, order = 10)
-  private Filters only = new Filters();
-
-  @Option(names = "--partition", paramLabel = "N", description = "Only this partition. [all]")
-  private String partition;
+  private RangeFilter filter = new RangeFilter();
 
   @Option(
       names = "--limit",
@@ -92,12 +79,10 @@ public final class SearchCommand implements Callable<Integer> {
   }
 
   private RequestTarget target() {
-    return only.addTo(Subject.topic(spec, topic).at("/message/search"))
-        .with("from", node.position("--from", only.from))
-        .with("to", node.rangeEnd("--to", only.to))
+    return filter
+        .addTo(Subject.topic(spec, topic).at("/message/search"), from, node)
         .with("contains", text)
         .with("order", order)
-        .with("partition", partition)
         .with("limit", limit)
         .with("scan", scan);
   }
