@@ -712,6 +712,25 @@ class AdminCommandsTest {
         lag -> lag == 0);
   }
 
+  /** A bulk read omits the copies of a replay, and returns about 1 MiB. */
+  @Test
+  void tailPrintsCopiesAndLargeMessagesOnceAndInOrder() {
+    String large = "x".repeat(700_000);
+    String[] replay = {"replay", "copied", "c", "--from=beginning", "--contains=one"};
+    lines("topic", "create", "copied");
+    lines("channel", "create", "copied", "c");
+    lines("publish", "copied", "one");
+    lines("channel", "seek", "copied", "c", "--to=end", "--yes");
+    lines(replay);
+    List.of("two", large, large, "three").forEach(body -> lines("publish", "copied", body));
+    lines(replay);
+
+    assertThat(lines("tail", "copied", "-n", "7", "--from=beginning"))
+        .map(line -> line.equals(large) ? "large" : line)
+        .containsExactly("one", "one", "two", "large", "large", "three", "one");
+    assertThat(lines("tail", "copied", "-n", "2")).containsExactly("three", "one");
+  }
+
   @Test
   void tailWaitsForATopicWithoutCreatingIt() throws Exception {
     AdminCommandsTest other = new AdminCommandsTest();

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import io.herald.protocol.message.Headers;
+import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageFrame.Extras;
 import io.herald.protocol.message.MessageId;
 import java.io.IOException;
@@ -88,7 +89,29 @@ public final class TopicReader {
       long timestampNanos,
       String partitionKey,
       Map<String, String> headers,
-      byte[] body) {}
+      byte[] body) {
+
+    /** Consumes one message from the body of a response to {@code GET /message/read}. */
+    public static Stored decode(ByteBuffer frames) {
+      int at = frames.position();
+      int next = at + Integer.BYTES + frames.getInt(at);
+      long id = MessageFrame.id(frames.array(), frames.arrayOffset() + at);
+      long timestampNanos = frames.getLong(at + 8);
+      frames.position(at + FRAME_HEADER_BYTES);
+      Extras extras = Extras.read(frames.getInt(at + 4), frames);
+      Map<String, String> headers =
+          extras.headers().isEmpty() ? Map.of() : Headers.parse(extras.headers());
+      byte[] body = new byte[next - frames.position()];
+      frames.get(body);
+      return new Stored(
+          MessageId.offset(id),
+          MessageId.toString(id),
+          timestampNanos,
+          extras.key(),
+          headers,
+          body);
+    }
+  }
 
   /** Returns the topic's partitions with their current offsets. */
   public List<Partition> partitions() throws IOException {
@@ -202,7 +225,7 @@ public final class TopicReader {
         }
         ask();
       }
-      Stored message = message();
+      Stored message = Stored.decode(frames);
       return message.offset < to ? Optional.of(message) : Optional.empty();
     }
 
@@ -222,26 +245,6 @@ public final class TopicReader {
       from = answer.number("Herald-Next");
       end = answer.number("Herald-End");
       position = "offset:" + from;
-    }
-
-    private Stored message() {
-      int at = frames.position();
-      int next = at + Integer.BYTES + frames.getInt(at);
-      long id = MessageId.decode(frames.array(), at + FRAME_HEADER_BYTES - MessageId.LENGTH);
-      long timestampNanos = frames.getLong(at + 8);
-      frames.position(at + FRAME_HEADER_BYTES);
-      Extras extras = Extras.read(frames.getInt(at + 4), frames);
-      Map<String, String> headers =
-          extras.headers().isEmpty() ? Map.of() : Headers.parse(extras.headers());
-      byte[] body = new byte[next - frames.position()];
-      frames.get(body);
-      return new Stored(
-          MessageId.offset(id),
-          MessageId.toString(id),
-          timestampNanos,
-          extras.key(),
-          headers,
-          body);
     }
   }
 }

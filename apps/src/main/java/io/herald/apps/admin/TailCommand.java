@@ -10,6 +10,7 @@ import io.herald.client.ClientListener;
 import io.herald.client.ClientSettings;
 import io.herald.client.Consumer;
 import io.herald.client.Message;
+import io.herald.client.TopicReader.Stored;
 import io.herald.common.text.Printable;
 import io.herald.common.text.Terminal;
 import io.herald.common.text.TimeText;
@@ -24,7 +25,6 @@ import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -144,12 +144,9 @@ public final class TailCommand implements Callable<Integer> {
     warned = problem;
   }
 
-  private boolean show(MessageResponse message) {
-    byte[] body =
-        message.bodyEncoding().equals("base64")
-            ? Base64.getDecoder().decode(message.body())
-            : message.body().getBytes(UTF_8);
-    print(message.id(), message.publishedAt(), message.key(), message.headers(), body);
+  private boolean show(Stored message) {
+    Instant at = Instant.ofEpochSecond(0, message.timestampNanos());
+    print(message.id(), at, message.partitionKey(), message.headers(), message.body());
     if (unflushed.size() >= FLUSH_BYTES) {
       flush();
     }
@@ -212,7 +209,7 @@ public final class TailCommand implements Callable<Integer> {
       if (signals.isStopRequested()) {
         message.requeueWithoutBackoff(Duration.ZERO);
       } else {
-        String key = message.partitionKey().isEmpty() ? null : message.partitionKey();
+        String key = message.partitionKey();
         print(message.id(), message.publishedAt(), key, message.headers(), message.body());
       }
     }
@@ -235,7 +232,8 @@ public final class TailCommand implements Callable<Integer> {
     byte[] line = body;
     if (node.isJson()) {
       MessageResponse.Text text = MessageResponse.Text.of(body, false);
-      Printed all = new Printed(id, at, key, headers, text.text(), text.encoding());
+      String shownKey = key.isEmpty() ? null : key;
+      Printed all = new Printed(id, at, shownKey, headers, text.text(), text.encoding());
       line = HeraldJson.text(all).getBytes(UTF_8);
     }
     unflushed.writeBytes(

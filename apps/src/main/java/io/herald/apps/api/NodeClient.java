@@ -131,7 +131,12 @@ public final class NodeClient {
 
   /** Sends a GET with a longer timeout, for a query that is slow or involves several nodes. */
   public JsonNode search(RequestTarget target) throws NodeException {
-    return json(send(target, "GET", new byte[0], Timeouts.CLIENT_REQUEST));
+    return json(bytes(target));
+  }
+
+  /** Like {@link #search}, for a binary response. */
+  public byte[] bytes(RequestTarget target) throws NodeException {
+    return send(target, "GET", new byte[0], Timeouts.CLIENT_REQUEST);
   }
 
   public JsonNode change(RequestTarget target) throws NodeException {
