@@ -9,11 +9,9 @@ import io.herald.testkit.S3Server.Vendor;
 import java.io.IOException;
 import java.net.URI;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -29,7 +27,7 @@ import java.util.stream.Stream;
 
 /**
  * {@code herald bench --backup}: measures a continuous backup to MinIO. It starts all processes
- * itself, with their files in {@code benchmarks/target}, because /tmp may be in memory.
+ * itself.
  */
 final class BackupBench {
   private static final Duration ROUND_TRIP = Duration.ofMillis(80);
@@ -72,11 +70,11 @@ final class BackupBench {
   void run(List<Part> parts) throws Exception {
     if (!Vendor.MINIO.isInstalled()) {
       throw new IllegalStateException("--backup " + Vendor.MINIO.missing());
-    } else if (!Files.isDirectory(Path.of("benchmarks/target"))) {
-      throw new IllegalStateException("--backup must run in the root of the checkout");
     }
-    Path work = Files.createTempDirectory(Path.of("benchmarks/target").toAbsolutePath(), "backup");
-    Runtime.getRuntime().addShutdownHook(new Thread(BackupBench::killChildren));
+    LocalSite.inNewDirectory("backup", work -> run(parts, work));
+  }
+
+  private void run(List<Part> parts, Path work) throws Exception {
     try (var s3 = new S3Server(Vendor.MINIO, work.resolve("s3"))) {
       if (parts.contains(Part.AGE) || parts.contains(Part.PEAK)) {
         onCluster(parts, work, URI.create(s3.endpoint()).getPort());
@@ -85,13 +83,6 @@ final class BackupBench {
         idle(work, s3.endpoint());
       }
     }
-    try (Stream<Path> files = Files.walk(work)) { // a failure leaves the logs
-      files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
-    }
-  }
-
-  private static void killChildren() {
-    ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly);
   }
 
   private void onCluster(List<Part> parts, Path work, int s3Port) throws Exception {

@@ -38,8 +38,8 @@ public final class Bench implements Callable<Integer> {
   @Parameters(arity = "0..*", paramLabel = "BROKER")
   private List<String> brokers = new ArrayList<>();
 
-  @Option(names = "--rounds", defaultValue = "3")
-  private int rounds;
+  @Option(names = "--rounds")
+  private Optional<Integer> chosenRounds = Optional.empty();
 
   @Option(names = "--only", split = ",")
   private List<String> only = new ArrayList<>();
@@ -74,6 +74,14 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--backup", split = ",", arity = "0..1", fallbackValue = "age,peak,idle")
   private List<BackupBench.Part> backupParts;
 
+  @Option(names = "--features")
+  private boolean isFeatures;
+
+  @Option(names = "--replicated")
+  private boolean isReplicated;
+
+  private int rounds;
+
   private enum Signal {
     KILL,
     STOP,
@@ -105,9 +113,7 @@ public final class Bench implements Callable<Integer> {
   @Override
   public Integer call() throws Exception {
     if (list) {
-      for (Workload load : Workload.values()) {
-        System.out.printf("%-12s %s%n", load.word(), load.description());
-      }
+      printList();
       return 0;
     }
     if (report != null) {
@@ -115,6 +121,7 @@ public final class Bench implements Callable<Integer> {
       System.out.println("Updated " + Report.PAGE + " and " + Report.CHART);
       return 0;
     }
+    rounds = chosenRounds.orElse(isFeatures ? 2 : 3);
     if (rounds < 1) {
       throw new IllegalArgumentException("--rounds must be at least 1");
     }
@@ -122,6 +129,27 @@ public final class Bench implements Callable<Integer> {
       new BackupBench(rounds, scale).run(backupParts);
       return 0;
     }
+    if (isFeatures) {
+      new FeatureBench(only, rounds, scale).run(isReplicated ? 3 : 1);
+    } else if (isReplicated) {
+      throw new IllegalArgumentException("--replicated requires --features");
+    } else {
+      measureBrokers();
+    }
+    return 0;
+  }
+
+  private void printList() {
+    if (isFeatures) {
+      FeatureBench.all().forEach(feature -> System.out.println(feature.name()));
+      return;
+    }
+    for (Workload load : Workload.values()) {
+      System.out.printf("%-12s %s%n", load.word(), load.description());
+    }
+  }
+
+  private void measureBrokers() throws Exception {
     if (brokers.isEmpty()) {
       throw new IllegalArgumentException(
           "no broker given; specify one as name=host:tcpPort/httpPort@pid");
@@ -135,7 +163,6 @@ public final class Bench implements Callable<Integer> {
     } else {
       compare(targets);
     }
-    return 0;
   }
 
   private static Duration duration(double seconds) {

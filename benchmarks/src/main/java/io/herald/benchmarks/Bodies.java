@@ -2,7 +2,10 @@ package io.herald.benchmarks;
 
 import java.nio.ByteBuffer;
 
-/** Maps message numbers to bodies of at most {@link NumberedMessages#BODY_BYTES}, and back. */
+/**
+ * Maps message numbers to bodies, and back. The bodies have at most {@link
+ * NumberedMessages#BODY_BYTES}, unless all have the same size.
+ */
 interface Bodies {
   /** The size of a body in bytes. */
   int length(long number);

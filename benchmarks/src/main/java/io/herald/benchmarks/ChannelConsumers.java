@@ -1,5 +1,7 @@
 package io.herald.benchmarks;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
+
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;
 import io.herald.testkit.FrameBuffer;
@@ -7,6 +9,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongFunction;
 
 /** The consumers of one channel, which share its receipts and stop together. */
 final class ChannelConsumers {
@@ -15,7 +18,12 @@ final class ChannelConsumers {
   private final Receipts receipts;
   private final Bodies bodies;
   private final List<Consumer> consumers = new ArrayList<>();
+  private String identity = "";
+  private Failure failure; // null if every message is finished
   private boolean isFinishing;
+
+  /** The arguments of the REQ for a message's first attempt, and whether that ends it. */
+  record Failure(LongFunction<String> arguments, boolean isFinal) {}
 
   ChannelConsumers(String topic, String name, Receipts receipts) {
     this(topic, name, receipts, FixedLogLines.INSTANCE);
@@ -26,6 +34,17 @@ final class ChannelConsumers {
     this.topic = topic;
     this.name = name;
     this.receipts = receipts;
+  }
+
+  /** Makes the consumers that connect later send this IDENTIFY, without feature negotiation. */
+  ChannelConsumers identifying(String json) {
+    identity = json;
+    return this;
+  }
+
+  ChannelConsumers failing(Failure ofFirstAttempts) {
+    failure = ofFirstAttempts;
+    return this;
   }
 
   /** Connects consumers, each with up to {@code readyCount} messages in flight. */
@@ -64,9 +83,11 @@ final class ChannelConsumers {
    * </pre>
    */
   private final class Consumer extends LoadConnection {
+    private static final int ATTEMPTS_AT = 8;
     private static final int ID_AT = 10;
     private static final int BODY_AT = 26;
     private static final int FIN = 0x46494E20; // "FIN "
+    private static final int REQ = 0x52455120; // "REQ "
 
     /**
      * A quarter of this size measured 25% slower per message; four times this size gained little.
@@ -79,6 +100,7 @@ final class ChannelConsumers {
     private State state = State.SUBSCRIBING;
 
     private enum State {
+      IDENTIFYING,
       SUBSCRIBING,
       SUBSCRIBED,
       CLOSING,
@@ -89,6 +111,10 @@ final class ChannelConsumers {
     Consumer(Target target, int readyCount) throws IOException {
       super(target, IN_BYTES, OUT_BYTES);
       this.readyCount = readyCount;
+      if (!identity.isEmpty()) {
+        state = State.IDENTIFYING;
+        out().put(CommandBytes.identify(identity));
+      }
       out().put(CommandBytes.sub(topic, name));
     }
 
@@ -111,12 +137,19 @@ final class ChannelConsumers {
       while (finishes.remaining() >= COMMAND_BYTES_MAX && frames.advance()) {
         if (frames.type() == Frame.MESSAGE) {
           int at = frames.offset();
-          receipts.tick(bodies.numberOf(in, at + BODY_AT, frames.length() - BODY_AT));
+          boolean fails = failure != null && in.getShort(at + ATTEMPTS_AT) == 1;
+          long number = bodies.numberOf(in, at + BODY_AT, frames.length() - BODY_AT);
+          if (!fails || failure.isFinal()) {
+            receipts.tick(number);
+          }
           finishes
-              .putInt(FIN)
+              .putInt(fails ? REQ : FIN)
               .putLong(in.getLong(at + ID_AT))
-              .putLong(in.getLong(at + ID_AT + Long.BYTES))
-              .put((byte) '\n');
+              .putLong(in.getLong(at + ID_AT + Long.BYTES));
+          if (fails) {
+            finishes.put((byte) ' ').put(failure.arguments().apply(number).getBytes(US_ASCII));
+          }
+          finishes.put((byte) '\n');
           count++;
         } else {
           answered();
@@ -129,7 +162,9 @@ final class ChannelConsumers {
     }
 
     private void answered() throws IOException {
-      if (state == State.SUBSCRIBING && isOk()) {
+      if (state == State.IDENTIFYING && isOk()) {
+        state = State.SUBSCRIBING;
+      } else if (state == State.SUBSCRIBING && isOk()) {
         state = State.SUBSCRIBED;
       } else if (state == State.CLOSING && isResponse("CLOSE_WAIT")) {
         state = State.CLOSED;

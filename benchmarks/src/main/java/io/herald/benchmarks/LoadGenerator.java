@@ -302,7 +302,7 @@ final class LoadGenerator {
         / 1e9;
   }
 
-  private static void run(List<Callable<Void>> workers, int threadCount)
+  static void run(List<Callable<Void>> workers, int threadCount)
       throws InterruptedException, ExecutionException {
     ExecutorService threads = Executors.newFixedThreadPool(threadCount);
     try {
@@ -320,11 +320,11 @@ final class LoadGenerator {
     forEach(topics, target::deleteTopic);
   }
 
-  private interface TopicStep {
+  interface TopicStep {
     void run(String topic) throws Exception;
   }
 
-  private static void forEach(Collection<String> names, TopicStep step)
+  static void forEach(Collection<String> names, TopicStep step)
       throws InterruptedException, ExecutionException {
     List<Callable<Void>> steps = new ArrayList<>();
     for (String name : names) {

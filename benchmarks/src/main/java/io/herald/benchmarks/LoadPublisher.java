@@ -6,6 +6,7 @@ import io.herald.benchmarks.LoadGenerator.Publishing;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.function.LongFunction;
 import org.HdrHistogram.Histogram;
 
 /**
@@ -18,7 +19,8 @@ final class LoadPublisher extends LoadConnection {
   private static final int COMMAND_OVERHEAD = 100; // the command line and the size fields
   private static final int WRITE_BYTES = 128 * 1024;
 
-  private final byte[][] lines; // one for each key and topic
+  private final LongFunction<byte[]> lineOf;
+  private final int commandBytes;
   private final NumberedMessages messages;
   private final Publishing how;
   private final Histogram okTimes;
@@ -44,26 +46,43 @@ final class LoadPublisher extends LoadConnection {
       Publishing how,
       Histogram okTimes)
       throws IOException {
-    super(target, ANSWER_BYTES, outBytes(how));
-    String command = how.batch() == 1 ? "PUB " : "MPUB ";
-    this.lines = new byte[Math.max(1, how.keys()) * topics.size()][];
-    for (int i = 0; i < lines.length; i++) {
-      String key = how.keys() == 0 ? "" : " key=k" + i / topics.size();
-      lines[i] = (command + topics.get(i % topics.size()) + key + "\n").getBytes(US_ASCII);
-    }
+    this(target, lines(topics, how), messages, how, okTimes);
+  }
+
+  /** {@code lineOf} returns the line of a command, given the number of its first message. */
+  LoadPublisher(
+      Target target,
+      LongFunction<byte[]> lineOf,
+      NumberedMessages messages,
+      Publishing how,
+      Histogram okTimes)
+      throws IOException {
+    super(target, ANSWER_BYTES, outBytes(how, commandBytes(how, messages)));
+    this.lineOf = lineOf;
+    this.commandBytes = commandBytes(how, messages);
     this.messages = messages;
     this.how = how;
     this.okTimes = okTimes;
     this.writtenNanos = new long[how.window()];
   }
 
-  private static int commandBytes(Publishing how) {
-    return COMMAND_OVERHEAD + how.batch() * (Integer.BYTES + NumberedMessages.BODY_BYTES);
+  private static LongFunction<byte[]> lines(List<String> topics, Publishing how) {
+    String command = how.batch() == 1 ? "PUB " : "MPUB ";
+    byte[][] lines = new byte[Math.max(1, how.keys()) * topics.size()][];
+    for (int i = 0; i < lines.length; i++) {
+      String key = how.keys() == 0 ? "" : " key=k" + i / topics.size();
+      lines[i] = (command + topics.get(i % topics.size()) + key + "\n").getBytes(US_ASCII);
+    }
+    return first -> lines[lines.length == 1 ? 0 : (int) (first % lines.length)];
+  }
+
+  private static int commandBytes(Publishing how, NumberedMessages messages) {
+    int bodyBytes = Math.max(NumberedMessages.BODY_BYTES, messages.length(0));
+    return COMMAND_OVERHEAD + how.batch() * (Integer.BYTES + bodyBytes);
   }
 
   /** Space for a whole window, capped at {@link #WRITE_BYTES} but at least one command. */
-  private static int outBytes(Publishing how) {
-    int command = commandBytes(how);
+  private static int outBytes(Publishing how, int command) {
     long window = Math.min(WRITE_BYTES, (long) command * how.window());
     return COMMAND_BYTES_MAX + (int) Math.max(command, window);
   }
@@ -95,7 +114,7 @@ final class LoadPublisher extends LoadConnection {
     long now = System.nanoTime();
     while (!messages.exhausted()
         && waiting < how.window()
-        && out().remaining() >= COMMAND_BYTES_MAX / 2 + commandBytes(how)) {
+        && out().remaining() >= COMMAND_BYTES_MAX / 2 + commandBytes) {
       encode(out());
       writtenNanos[(oldest + waiting) % writtenNanos.length] = now;
       waiting++;
@@ -104,7 +123,7 @@ final class LoadPublisher extends LoadConnection {
 
   private void encode(ByteBuffer command) {
     long first = messages.take(how.batch());
-    command.put(lines[lines.length == 1 ? 0 : (int) (first % lines.length)]);
+    command.put(lineOf.apply(first));
     int sizeAt = command.position();
     if (how.batch() > 1) {
       command.putInt(0).putInt((int) (messages.next() - first));

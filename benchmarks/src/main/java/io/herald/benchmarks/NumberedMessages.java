@@ -43,7 +43,7 @@ final class NumberedMessages {
     bodies.write(out, number);
   }
 
-  /** The size of the body of message {@code number}, at most {@link #BODY_BYTES}. */
+  /** The size of the body of message {@code number}, in bytes. */
   int length(long number) {
     return bodies.length(number);
   }

@@ -84,10 +84,14 @@ class Receipts {
    * Adds the reordered messages to a measurement; fails unless each message arrived exactly once.
    */
   final Measurement verified(Measurement measurement) {
+    verify();
+    return ordered ? measurement.withReordered(reordered) : measurement;
+  }
+
+  final void verify() {
     if (missing() > 0 || duplicates > 0) {
       throw new IllegalStateException(
           "of %d messages, %d were lost and %d duplicated".formatted(count, missing(), duplicates));
     }
-    return ordered ? measurement.withReordered(reordered) : measurement;
   }
 }

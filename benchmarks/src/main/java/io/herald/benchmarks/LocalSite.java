@@ -1,0 +1,147 @@
+package io.herald.benchmarks;
+
+import io.herald.testkit.Await;
+import io.herald.testkit.FreePort;
+import io.herald.testkit.S3Server;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.stream.Stream;
+
+/** New nodes, as processes of {@code ./herald}. */
+class LocalSite implements AutoCloseable {
+  private static final Duration LIMIT = Duration.ofMinutes(3);
+  private static final HttpClient HTTP =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+
+  final List<Target> nodes = new ArrayList<>();
+  final Path directory;
+  private final String secret = UUID.randomUUID().toString();
+  private final List<Process> processes = new ArrayList<>();
+
+  interface Experiment {
+    void runIn(Path directory) throws Exception;
+  }
+
+  LocalSite(Path directory) throws IOException {
+    this.directory = Files.createDirectories(directory);
+  }
+
+  /**
+   * Runs the benchmark of {@code --option} with its files in {@code benchmarks/target}, because
+   * /tmp may be in memory. A failure leaves the logs there.
+   */
+  static void inNewDirectory(String option, Experiment experiment) throws Exception {
+    Path target = Path.of("benchmarks/target").toAbsolutePath();
+    if (!Files.isDirectory(target)) {
+      throw new IllegalStateException("--" + option + " must run in the root of the checkout");
+    }
+    Path work = Files.createTempDirectory(target, option);
+    Runtime.getRuntime().addShutdownHook(new Thread(LocalSite::killChildren));
+    experiment.runIn(work);
+    try (Stream<Path> files = Files.walk(work)) {
+      files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
+    }
+  }
+
+  private static void killChildren() {
+    ProcessHandle.current().children().forEach(ProcessHandle::destroyForcibly);
+  }
+
+  /** Starts a replicated cluster or a single node. */
+  void startNodes(int count, String... options) throws Exception {
+    List<String> seeds =
+        Stream.generate(() -> "127.0.0.1:" + FreePort.pairOnLoopback().getPort())
+            .limit(count)
+            .toList();
+    for (int n = 0; n < count; n++) {
+      InetSocketAddress tcp = FreePort.onLoopback();
+      int http = FreePort.onLoopback().getPort();
+      List<String> flags = new ArrayList<>(List.of("start", "--broadcast-address=127.0.0.1"));
+      flags.add("--data-path=" + directory.resolve("n" + n));
+      flags.add("--node-name=n" + n);
+      flags.add("--tcp-address=127.0.0.1:" + tcp.getPort());
+      flags.add("--http-address=127.0.0.1:" + http);
+      for (String other : List.of("lookup-tcp", "lookup-http", "console")) {
+        flags.add("--" + other + "-address=" + FreePort.address());
+      }
+      if (count > 1) {
+        flags.addAll(List.of("--store=replicated", "--cluster-address=" + seeds.get(n)));
+        seeds.forEach(seed -> flags.add("--cluster-seed=" + seed));
+      }
+      flags.addAll(List.of(options));
+      long pid = start("n" + n, flags).pid();
+      nodes.add(new Target("n" + n, tcp, Optional.of(http), Optional.of(pid)));
+    }
+    for (Target node : nodes) {
+      await("a ready node", () -> send("GET", address(node), "/ready").isPresent());
+    }
+  }
+
+  static String address(Target node) {
+    return "127.0.0.1:" + node.httpPort().orElseThrow();
+  }
+
+  Process start(String name, List<String> arguments) throws IOException {
+    var command = new ProcessBuilder("./herald").redirectErrorStream(true);
+    command.command().addAll(arguments);
+    command.environment().putAll(S3Server.CREDENTIALS);
+    command.environment().put("HERALD_CLUSTER_SECRET", secret);
+    processes.add(command.redirectOutput(directory.resolve(name + ".log").toFile()).start());
+    return processes.get(processes.size() - 1);
+  }
+
+  void await(String what, Await.Probe<Boolean, Exception> condition) throws Exception {
+    await(what, LIMIT, condition);
+  }
+
+  void await(String what, Duration limit, Await.Probe<Boolean, Exception> condition)
+      throws Exception {
+    for (long start = System.nanoTime(); !condition.get(); Await.pass(Duration.ofMillis(100))) {
+      if (System.nanoTime() - start > limit.toNanos()
+          || !processes.stream().allMatch(Process::isAlive)) {
+        throw new IllegalStateException("waited in vain for " + what + "; see " + directory);
+      }
+    }
+  }
+
+  /** Sends an administrative request to the first node until it succeeds. */
+  void change(String path) throws Exception {
+    await(path, () -> send("POST", address(nodes.get(0)), path).isPresent());
+  }
+
+  /** The body of a successful response; otherwise empty. */
+  static Optional<String> send(String method, String address, String path)
+      throws InterruptedException {
+    var request = HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(LIMIT);
+    try {
+      var response =
+          HTTP.send(
+              request.method(method, BodyPublishers.noBody()).build(), BodyHandlers.ofString());
+      return Optional.of(response.body()).filter(any -> response.statusCode() == 200);
+    } catch (IOException notYet) {
+      return Optional.empty();
+    }
+  }
+
+  double nodeCpuSeconds() {
+    return nodes.stream().mapToDouble(Target::cpuSeconds).sum();
+  }
+
+  @Override
+  public void close() {
+    processes.forEach(process -> process.destroyForcibly().onExit().join());
+  }
+}
