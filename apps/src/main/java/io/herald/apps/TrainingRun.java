@@ -32,7 +32,7 @@ public final class TrainingRun {
   /**
    * The training run is aborted after this time. Nodes can also start without the class archive.
    */
-  private static final int LIMIT_MINUTES = 2;
+  private static final int LIMIT_MINUTES = Integer.getInteger("herald.training-minutes", 2);
 
   private TrainingRun() {}
 

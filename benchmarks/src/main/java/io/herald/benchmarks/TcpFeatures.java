@@ -24,7 +24,8 @@ final class TcpFeatures {
       List.of(
           new Feature(PUB, "", N, publish("{}", n -> "")),
           new Feature("tcp-pub-key", PUB, N, publish("{}", TcpFeatures::key)),
-          new Feature("tcp-pub-key-8-partitions", PUB, N, publish("{'partitions':8}", TcpFeatures::key)),
+          new Feature(
+              "tcp-pub-key-8-partitions", PUB, N, publish("{'partitions':8}", TcpFeatures::key)),
           new Feature("tcp-pub-once", PUB, N, publish("{}", n -> " once=o" + n)),
           new Feature("tcp-pub-header", PUB, N, publish("{}", TcpFeatures::level)),
           new Feature("tcp-pub-limit", PUB, N, publish(LIMITED, n -> "")),
@@ -33,11 +34,18 @@ final class TcpFeatures {
           new Feature("tcp-reminder-cancel", PUB, N, TcpFeatures::cancelReminders),
           new Feature(CONSUME, "", N, consume("{}", n -> "")),
           new Feature("tcp-consume-rdy-10", "", N / 10, TcpFeatures::consumeTenAtATime),
-          new Feature("tcp-order-by-key", CONSUME, N, consume(channel("order-by", "key"), TcpFeatures::key)),
+          new Feature(
+              "tcp-order-by-key",
+              CONSUME,
+              N,
+              consume(channel("order-by", "key"), TcpFeatures::key)),
           new Feature(
               "tcp-order-by-json", CONSUME, N, consume(channel("order-by", "json:n"), n -> "")),
           new Feature(
-              "tcp-cloudevents", CONSUME, N, consume(channel("envelope", "cloudevents"), TcpFeatures::level)),
+              "tcp-cloudevents",
+              CONSUME,
+              N,
+              consume(channel("envelope", "cloudevents"), TcpFeatures::level)),
           new Feature(
               "tcp-max-in-flight", CONSUME, N, consume(channel("max-in-flight", "2000"), n -> "")),
           new Feature("tcp-traced", CONSUME, N, consume("{'trace-one-in':100}", n -> "")),
