@@ -6,6 +6,7 @@ import io.herald.protocol.message.MessageBatch;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import io.herald.persistence.partition.OffsetIndex;
 
 /** Where the batch with a given offset can be read. */
 public sealed interface ReadReply {
@@ -23,6 +24,7 @@ public sealed interface ReadReply {
    *
    * @param endOffset the end of the segment
    * @param eventMessagesMax the maximum number of messages in any event of the segment
+   * @param index the segment's index, which tells where a read can stop; may be empty
    * @param current the segment's latest entry in the manifest, which changes when it is archived;
    *     null once it has been deleted. Thread-safe
    * @param onMissing reports that the store lacks the segment or a part of it, and returns the
@@ -33,9 +35,34 @@ public sealed interface ReadReply {
       long fromSequenceNr,
       long endOffset,
       long eventMessagesMax,
+      OffsetIndex index,
       Supplier<Segment> current,
       Function<Segment, ArchiveException> onMissing)
       implements ReadReply {
+
+    /** A location without an index. */
+    public Stored(
+        String persistenceId,
+        long fromSequenceNr,
+        long endOffset,
+        long eventMessagesMax,
+        Supplier<Segment> current,
+        Function<Segment, ArchiveException> onMissing) {
+      this(persistenceId, fromSequenceNr, endOffset, eventMessagesMax, OffsetIndex.EMPTY, current, onMissing);
+    }
+
+    /**
+     * No later event starts below {@code endOffset}. Without this bound, the store would read and
+     * decompress ahead, which can cost several times as much as a short read itself.
+     */
+    long toSequenceNr() {
+      for (int n = 0; n < index.size(); n++) {
+        if (index.offset(n) >= endOffset) {
+          return index.sequenceNr(n) - 1;
+        }
+      }
+      return Long.MAX_VALUE;
+    }
 
     /** A copy that excludes the events starting at or after this offset. */
     public Stored below(long offset) {
@@ -44,12 +71,13 @@ public sealed interface ReadReply {
           fromSequenceNr,
           Math.min(endOffset, offset),
           eventMessagesMax,
+          index,
           current,
           onMissing);
     }
 
     Stored from(long sequenceNr) {
-      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, current, onMissing);
+      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, index, current, onMissing);
     }
 
     public boolean isArchived() {

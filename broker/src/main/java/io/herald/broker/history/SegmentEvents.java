@@ -28,17 +28,22 @@ import scala.PartialFunction;
 final class SegmentEvents {
   private final ReadReply.Stored stored;
   private final CurrentEventsByPersistenceIdQuery journal;
+  private final long toSequenceNr;
   private volatile long nextSequenceNr;
   private volatile long nextOffset;
 
   SegmentEvents(ReadReply.Stored stored, CurrentEventsByPersistenceIdQuery journal) {
     this.stored = stored;
     this.journal = journal;
+    this.toSequenceNr = stored.toSequenceNr();
     this.nextSequenceNr = stored.fromSequenceNr();
   }
 
   /** The segment's events. The source may be run only once. */
   Source<EventEnvelope, NotUsed> events(NodeArchive archive) {
+    if (nextSequenceNr > toSequenceNr) {
+      return Source.empty();
+    }
     Source<EventEnvelope, NotUsed> first = stored.isEvicted() ? Source.empty() : local();
     return first
         .takeWhile(this::accept)
@@ -49,7 +54,7 @@ final class SegmentEvents {
   private Source<EventEnvelope, NotUsed> local() {
     Segment segment = stored.current().get();
     if (segment == null || segment.isArchived() || segment.archived().loss().events().isEmpty()) {
-      return read(stored.fromSequenceNr(), Long.MAX_VALUE);
+      return read(stored.fromSequenceNr(), toSequenceNr);
     }
     OffsetRanges intact = segment.archived().loss().intactEvents(stored.fromSequenceNr());
     return Source.from(IntStream.range(0, intact.rangeCount()).boxed().toList())
@@ -86,7 +91,7 @@ final class SegmentEvents {
 
   private Source<EventEnvelope, NotUsed> rest(NodeArchive archive) {
     Segment segment = stored.current().get();
-    if (segment == null || Math.max(nextOffset, segment.baseOffset()) >= stored.endOffset()) {
+    if (segment == null || nextSequenceNr > toSequenceNr || Math.max(nextOffset, segment.baseOffset()) >= stored.endOffset()) {
       return Source.empty();
     } else if (segment.isArchived()) {
       return archive.read(stored.persistenceId(), segment, nextSequenceNr, stored.current());

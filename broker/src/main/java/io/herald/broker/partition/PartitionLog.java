@@ -1008,6 +1008,7 @@ final class PartitionLog {
         fromSequenceNr,
         segment.endOffset(),
         segment.eventMessagesMax(),
+        segment.index(),
         () -> current(segment),
         auditor::missing);
   }
