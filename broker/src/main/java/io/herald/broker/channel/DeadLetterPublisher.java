@@ -57,6 +57,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private final ChannelLedger ledger;
   private final PendingDeadLetters deadLetters;
   private final MessageFetch fetch;
+  private final MessageCopies copies;
   private final List<Waiter> waiters = new ArrayList<>();
   private final DeadLetterBackoff backoff = new DeadLetterBackoff();
   private TopicName deadLetterTopic;
@@ -77,7 +78,8 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private record Waiter(
       List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> rejected) {}
 
-  DeadLetterPublisher(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
+  DeadLetterPublisher(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable, MessageCopies copies) {
+    this.copies = copies;
     this.context = context;
     this.spec = context.spec();
     this.ledger = ledger;
@@ -135,6 +137,11 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     bytes = 0;
     isLowOnMemory = false;
     fetch.begin(deadLetters.take(MESSAGES_MAX));
+  }
+
+  @Override
+  public MessageCopy copyOf(long offset) {
+    return copies.find(offset);
   }
 
   @Override

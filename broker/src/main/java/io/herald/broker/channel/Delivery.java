@@ -76,12 +76,12 @@ final class Delivery {
   final ChannelRate rate;
   final DeferredScan deferredScan;
   final UnreadableRanges unreadable;
+  final DueMessages due;
   private final OrderingMonitor monitor;
   private final MessageFetch redeliveries;
   private final ChannelOrder order;
   private final WaitingBatches waiting;
   private final long startedMillis = NodeClock.millis();
-  private final SpanReader spans;
   private final DelayLimit delayLimit;
   private final ChannelMemory memory;
   private final DeliveryMemory deliveryMemory;
@@ -157,7 +157,8 @@ final class Delivery {
         .use(context.spec().canceled(), offset -> filtered.metadata().headers().keyOf(offset));
     this.monitor = new OrderingMonitor(context, ledger, stats);
     this.delayLimit = new DelayLimit(ledger);
-    this.spans = new SpanReader(context, unreadable, ledger.parked());
+    this.due = new DueMessages(context, ledger, unreadable);
+    times.copies(due.copies::find);
     this.memory = new ChannelMemory(context, ledger, deferred, times);
     this.deliveryMemory = new DeliveryMemory(topic);
     this.outboxes = new Outboxes(partition, ledger, deliveryMemory);
@@ -251,7 +252,7 @@ final class Delivery {
   void end(ConnectionMessage last) {
     outboxes.end(last);
     redeliveries.closeStream();
-    spans.release();
+    due.release();
     deferredScan.release();
     order.release();
     waiting.clear();
@@ -353,6 +354,7 @@ final class Delivery {
     long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
     next = Math.min(next, Math.min(finishUnwantedFromMillis(), delayLimit.nextMillis()));
     next = Math.min(next, Math.min(waiting.nextCheckMillis(), rate.nextLoanMillis()));
+    next = Math.min(next, due.nextCheckMillis());
     next = Math.min(next, ledger.scheduleLimits(batches.hasUnread() && !batches.isStalled()));
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
   }
@@ -451,6 +453,7 @@ final class Delivery {
     if (!waiting.isEmpty()) {
       waiting.trim(ledger.ackFloor(), now);
     }
+    due.trim(now);
     filtered = null; // a batch can be large, and the next round may not start for a long time
     offered = batches.isBufferEmpty() ? null : offered;
     outboxes.send();
@@ -505,7 +508,7 @@ final class Delivery {
       batches.probeGap();
     }
     if (!ledger.isPaused()) {
-      spans.readIfDue(now);
+      due.read(now);
     }
   }
 
@@ -673,16 +676,29 @@ final class Delivery {
   /** Delivers each requeued message to a consumer and increments its attempt count. */
   private final class Redelivered implements MessageFetch.Receiver {
     @Override
+    public MessageCopy copyOf(long offset) {
+      return due.copies.find(offset);
+    }
+
+    @Override
     public void take(long offset, MessageBatch batch, int position) {
-      times.note(batch);
+      due.prefetch.missed(offset, batch, position);
+      takeCached(offset, batch, position);
+    }
+
+    @Override
+    public void takeCached(long offset, MessageBatch batch, int position) {
+      if (copyOf(offset) == null) {
+        times.note(batch);
+      }
       filtered = batch;
       long now = NodeClock.millis();
       applyTimeLimits(now);
       boolean isForIt = batch.metadata().isFor(name);
-      long due = batch.deferrals().dueMillisOf(offset);
-      noteDelay(due, batch);
+      long dueMillis = batch.deferrals().dueMillisOf(offset);
+      noteDelay(dueMillis, batch);
       long born = capped(batch.deliverableMillis(offset), batch, now);
-      if (!ledger.admit(offset, isForIt, due, now)) {
+      if (!ledger.admit(offset, isForIt, dueMillis, now)) {
         if (ledger.order().isExpired(born, now)) {
           // Check again once its key is known. After a passivation, it would be unknown again.
           expiry.foundExpired();
@@ -795,6 +811,7 @@ final class Delivery {
           latency.add(NodeClock.nanos() - published, 1, NodeClock.monotonicNanos());
         }
       }
+      due.copies.remove(offset);
     }
 
     @Override

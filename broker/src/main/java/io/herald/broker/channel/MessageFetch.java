@@ -22,7 +22,7 @@ final class MessageFetch {
   /** Bytes to read past a requested message, to cache messages waiting for their ordering key. */
   private static final int PREFETCH_BYTES = 256 << 10;
 
-  /** Receives the result for each requested message, through exactly one of three methods. */
+  /** Receives the result for each requested message, through exactly one method. */
   interface Receiver {
     /** The message was read; its frame starts at {@code position}. */
     void take(long offset, MessageBatch batch, int position);
@@ -35,6 +35,16 @@ final class MessageFetch {
 
     /** The message cannot be read at the moment; the other messages are still fetched. */
     void unreadable(long offset);
+
+    /** Like {@link #take}, for a message that needed no read. */
+    default void takeCached(long offset, MessageBatch batch, int position) {
+      take(offset, batch, position);
+    }
+
+    /** The receiver's copy of a message, which saves a read; null if it has none. */
+    default MessageCopy copyOf(long offset) {
+      return null;
+    }
 
     default void roundEnded() {} // optional; the channel resumes delivery by itself
   }
@@ -129,17 +139,23 @@ final class MessageFetch {
   }
 
   private void takeCached() {
-    while (cache != null && next < offsets.length && !mustYield()) {
-      WaitingBatches.Entry cached = cache.find(offsets[next]);
-      if (cached == null) {
+    while (next < offsets.length && !mustYield()) {
+      MessageCopy copy = receiver.copyOf(offsets[next]);
+      if (copy != null) {
+        receiver.takeCached(offsets[next++], copy.toBatch(), 0);
+      } else if (cache == null || !takeFrom(cache.find(offsets[next]))) {
         return;
       }
       missedIn = null;
-      while (takesFrom(cached.batch)) {
-        long offset = offsets[next++];
-        receiver.take(offset, cached.batch, cached.position(offset));
-      }
     }
+  }
+
+  private boolean takeFrom(WaitingBatches.Entry cached) {
+    while (cached != null && takesFrom(cached.batch)) {
+      long offset = offsets[next++];
+      receiver.takeCached(offset, cached.batch, cached.position(offset));
+    }
+    return cached != null;
   }
 
   private boolean isPrefetching() {
@@ -192,6 +208,7 @@ final class MessageFetch {
     if (next == first) {
       missedIn = stored.persistenceId(); // this segment lacks the message
     }
+    takeCached();
     if (!batches.isEmpty()
         && !mustYield()
         && isWorthContinuing(batches.get(batches.size() - 1), stored)) {

@@ -14,6 +14,7 @@ import io.herald.protocol.message.Origins.Origin;
 import java.util.Arrays;
 import java.util.Optional;
 import java.util.stream.IntStream;
+import java.util.function.LongFunction;
 
 /**
  * Keeps {@link Count#OLDEST} up to date: the age of a channel's backlog. The publish times of
@@ -163,6 +164,12 @@ final class OldestMessage {
     private int tail;
     private long bytes;
     private int bytesMax = BYTES_MAX;
+    private LongFunction<MessageCopy> copies = offset -> null;
+
+    /** Sets where to look up the messages that are delivered without their batch. */
+    void copies(LongFunction<MessageCopy> byOffset) {
+      copies = byOffset;
+    }
 
     void limit(boolean isShortOfMemory) {
       bytesMax = isShortOfMemory ? BYTES_SHORT : BYTES_MAX;
@@ -173,7 +180,7 @@ final class OldestMessage {
     }
 
     void note(MessageBatch batch) {
-      if (find(batch.baseOffset()) != null) {
+      if (noted(batch.baseOffset()) != null) {
         return;
       }
       while (bytes > bytesMax) {
@@ -184,11 +191,16 @@ final class OldestMessage {
       }
       int at = indexAfter(batch.baseOffset()); // at the end, except for redeliveries
       System.arraycopy(entries, at, entries, at + 1, tail - at);
+      entries[at] = entryOf(batch);
+      bytes += entries[at].heapBytes();
+      tail++;
+    }
+
+    private Entry entryOf(MessageBatch batch) {
       long nanos = MessageFrame.timestampNanos(batch.bytes(), batch.from());
       Deferrals deferrals = batch.deferrals();
       Origins origins = batch.metadata().headers().origins();
-      entries[at] =
-          deferrals.size() <= bytesMax / DEFERRAL_BYTES / 2
+      return deferrals.size() <= bytesMax / DEFERRAL_BYTES / 2
               ? new Entry(batch.baseOffset(), batch.endOffset(), nanos, deferrals, 0, origins)
               : new Entry(
                   batch.baseOffset(),
@@ -197,8 +209,6 @@ final class OldestMessage {
                   Deferrals.NONE,
                   deferrals.size() == batch.count() ? earliestDueMillis(deferrals) : 0,
                   origins);
-      bytes += entries[at].heapBytes();
-      tail++;
     }
 
     private static long earliestDueMillis(Deferrals deferrals) {
@@ -247,6 +257,11 @@ final class OldestMessage {
     }
 
     private Entry find(long offset) {
+      MessageCopy copy = copies.apply(offset);
+      return copy == null ? noted(offset) : entryOf(copy.toBatch());
+    }
+
+    private Entry noted(long offset) {
       int at = indexAfter(offset) - 1;
       return at >= head && offset < entries[at].end ? entries[at] : null;
     }

@@ -8,6 +8,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.LongStream;
 
 /** A read-only view of a ledger: the state of any message, and lists of messages by state. */
 public final class LedgerView {
@@ -98,6 +99,56 @@ public final class LedgerView {
     long[] both = Arrays.copyOf(fetching, fetching.length + requeued.length);
     System.arraycopy(requeued, 0, both, fetching.length, requeued.length);
     return both;
+  }
+
+  /** Whether a message has been read, is not parked or waiting for its key, and is unfinished. */
+  public boolean isTracked(long offset) {
+    return messages.state(messages.find(offset)) != MessageSlots.FINISHED;
+  }
+
+  /** The number of messages for which {@link #isTracked} is true. */
+  public int trackedCount() {
+    return messages.count();
+  }
+
+  /**
+   * Up to {@code max} waiting or deferred offsets, in ascending order: those that have waited
+   * longest or are due first, but none that is due after {@code untilMillis}. Scans all unfinished
+   * messages.
+   */
+  public long[] upcoming(int max, long untilMillis) {
+    LongStream.Builder offsets = LongStream.builder();
+    LongStream.Builder times = LongStream.builder();
+    messages.forEach(
+        (offset, slots, i) -> {
+          byte state = slots.state[i];
+          long time = Math.max(slots.delivered[i], slots.time[i]);
+          if (state == MessageSlots.WAITING
+              || (state == MessageSlots.DEFERRED && time <= untilMillis)) {
+            offsets.add(offset);
+            times.add(time);
+          }
+        });
+    return earliest(offsets.build().toArray(), times.build().toArray(), max);
+  }
+
+  /** The {@code max} offsets with the lowest times, in their given order. */
+  private static long[] earliest(long[] offsets, long[] times, int max) {
+    if (offsets.length <= max) {
+      return offsets;
+    }
+    long[] sorted = times.clone();
+    Arrays.sort(sorted);
+    long cutoff = sorted[max];
+    long ties = Arrays.stream(sorted, 0, max).filter(time -> time == cutoff).count();
+    long[] earliest = new long[max];
+    int count = 0;
+    for (int n = 0; count < max; n++) {
+      if (times[n] < cutoff || (times[n] == cutoff && ties-- > 0)) {
+        earliest[count++] = offsets[n];
+      }
+    }
+    return earliest;
   }
 
   public Ordering ordering() {

@@ -14,6 +14,8 @@ import java.util.PriorityQueue;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /**
  * Messages that were published as deferred and wait in the log instead of in memory
@@ -48,6 +50,12 @@ public final class ParkedMessages {
 
   /** Preloading from the log starts only if memory has room for this many deferred messages. */
   private static final int LOAD_MIN = 256;
+
+  /** The smallest share of that memory that a span gets. */
+  private static final int SHARE_MIN = 16;
+
+  /** Up to this many spans with overlapping due times are counted exactly for each scan. */
+  private static final int RIVALS_COUNTED = 16;
 
   /** Heap size of a span, including its entries in the indexes and in the stored cursor. */
   private static final int SPAN_BYTES = 256;
@@ -208,11 +216,12 @@ public final class ParkedMessages {
 
   /** How many more parked messages may be preloaded into memory. */
   private int room() {
-    MemoryPressure pressure = redeliveries.pressure;
+    return redeliveries.pressure.isSevere() ? 0 : loadedMax() - redeliveries.untriedCount();
+  }
+
+  private int loadedMax() {
     int wanted = dispatcher.consumerCount() == 0 ? 2 * limits.after() : limits.loadedMax();
-    return pressure.isSevere()
-        ? 0
-        : Math.min(wanted, pressure.deferredMax) - redeliveries.untriedCount();
+    return Math.min(wanted, redeliveries.pressure.deferredMax);
   }
 
   private int loadMin() {
@@ -233,7 +242,9 @@ public final class ParkedMessages {
 
   /** The time at which to load more messages from the log; Long.MAX_VALUE = none is planned. */
   private long nextScanMillis() {
-    if (byDue.isEmpty() || scan != null) {
+    // While consumers are behind, more messages become due, and a later scan loads more at once.
+    boolean isEnoughQueued = redeliveries.untriedQueued() >= limits.spanOffsets();
+    if (byDue.isEmpty() || scan != null || isEnoughQueued) {
       return Long.MAX_VALUE;
     }
     long due = redeliveries.capped(next().dueMillis(), checkedMillis);
@@ -270,9 +281,45 @@ public final class ParkedMessages {
       long ahead = (span.lastDueMillis() - nowMillis) / HORIZON_PARTS;
       long horizon = nowMillis + Math.max(HORIZON_MIN_MILLIS, ahead);
       int max = Math.min(room, limits.spanOffsets());
-      scan = new Scan(span, nowMillis + 2 * LEAD_MILLIS, max, horizon, room / spans.size());
+      int rivals = rivals(span, RIVALS_COUNTED);
+      int share = loadedMax() / (rivals < RIVALS_COUNTED ? rivals : spans.size());
+      scan = new Scan(span, nowMillis, max, horizon, Math.max(SHARE_MIN, share));
     }
     return scan;
+  }
+
+  /** How many spans share the memory with a scanned one, including itself. */
+  public int rivals(Scan begun) {
+    return rivals(begun.span, Integer.MAX_VALUE);
+  }
+
+  /** Counts a span and the others that have a message due before its last, up to {@code max}. */
+  private int rivals(DeferredSpan span, int max) {
+    int rivals = 1;
+    for (DeferredSpan other : byDue) {
+      if (rivals == max || other.dueMillis() >= span.lastDueMillis()) {
+        break;
+      }
+      rivals += other.from() == span.from() ? 0 : 1;
+    }
+    return rivals;
+  }
+
+  /** Whether {@link #load} would accept this scan. */
+  public boolean isValid(Scan begun) {
+    return begun.equals(scan);
+  }
+
+  /**
+   * Whether a span that a scan has left over still has the same messages, except for canceled ones.
+   */
+  public boolean isUnchanged(DeferredSpan left) {
+    DeferredSpan now = spans.get(left.from());
+    return now != null
+        && !now.isEstimate()
+        && now.to() == left.to()
+        && now.dueMillis() == left.dueMillis()
+        && now.dueOffset() == left.dueOffset();
   }
 
   public void abandon(Scan failed) {
@@ -331,7 +378,7 @@ public final class ParkedMessages {
           isGrowing(done.span) ? Math.max(outsideDueMillis, message.dueMillis()) : outsideDueMillis;
     }
     DeferredSpan current = spans.get(done.span.from());
-    DeferredSpan rest = done.rest;
+    DeferredSpan rest = done.rest();
     if (isGrowing(current) && !current.cancelled().isEmpty()) {
       growing = null; // stop growing, or canceled messages could be parked again
     }
@@ -476,16 +523,14 @@ public final class ParkedMessages {
     OffsetRanges covered = unstored;
     unstored = OffsetRanges.EMPTY;
     List<DeferredSpan> changed = new ArrayList<>();
+    OffsetRanges.Builder unfinished = new OffsetRanges.Builder(0);
     for (int range = 0; range < covered.rangeCount(); range++) {
       changed.addAll(spans.subMap(covered.start(range), covered.end(range)).values());
+      messages.forEach(
+          covered.start(range),
+          covered.end(range),
+          (offset, slots, index) -> unfinished.append(offset, offset + 1));
     }
-    OffsetRanges.Builder unfinished = new OffsetRanges.Builder(0);
-    messages.forEach(
-        (offset, slots, index) -> {
-          if (covered.contains(offset)) {
-            unfinished.append(offset, offset + 1);
-          }
-        });
     OffsetRanges all = unfinished.build().union(order.waiting.within(covered));
     return new DeferredSpan.Changes(covered, List.copyOf(changed), all);
   }
@@ -495,13 +540,20 @@ public final class ParkedMessages {
     private static final Comparator<DeferredSpan> BY_DUE =
         Comparator.comparingLong(DeferredSpan::dueMillis).thenComparingLong(DeferredSpan::from);
 
+    /** Receives the parked messages of a batch, in ascending order. */
+    @FunctionalInterface
+    public interface Visitor {
+      void visit(long offset, long dueMillis);
+    }
+
     private final DeferredSpan span; // as of the start of the scan
     private final long soonMillis;
     private final int max;
     private final long horizonMillis;
     private final int aheadMax;
     private final PriorityQueue<DeferredSpan> earliest = new PriorityQueue<>(BY_DUE.reversed());
-    private DeferredSpan rest; // the messages that stay in the log; null = none
+    private final DeferredSpan.Builder left = new DeferredSpan.Builder(); // they stay in the log
+    private DeferredSpan unvisited; // messages that stay in the log unread, or null
     private DeferredSpan added; // messages parked in the span during the scan, or null
     private long position;
     private long foundCount;
@@ -523,6 +575,10 @@ public final class ParkedMessages {
       return span.from();
     }
 
+    public long to() {
+      return span.to();
+    }
+
     /** The next offset to read. */
     public long position() {
       return position;
@@ -539,48 +595,94 @@ public final class ParkedMessages {
 
     /** Adds a batch for this channel; it may start before the current position. */
     public void add(MessageBatch batch) {
+      add(batch, (offset, due) -> {});
+    }
+
+    public void add(MessageBatch batch, Visitor visitor) {
       Deferrals deferrals = batch.deferrals();
       long end = Math.min(batch.endOffset(), span.to());
       int first = deferrals.nextWaiting(0, Math.max(position, batch.baseOffset()), 0);
       for (int n = first; n < deferrals.size() && deferrals.offset(n) < end; n++) {
         if (span.contains(deferrals.offset(n), deferrals.dueMillis(n))) {
-          add(DeferredSpan.of(deferrals.offset(n), deferrals.dueMillis(n)));
+          add(deferrals.offset(n), deferrals.dueMillis(n));
+          visitor.visit(deferrals.offset(n), deferrals.dueMillis(n));
         }
       }
       skipTo(batch.endOffset());
     }
 
-    private void add(DeferredSpan message) {
+    /**
+     * Adds a message that an earlier scan has found, instead of reading the log. Call this in the
+     * order of {@link DeferredSpan#isBefore}, and then call {@link #leaveFrom} or {@link #skipTo}.
+     *
+     * @return false if the scan takes neither this message nor any later one
+     */
+    public boolean addNext(long offset, long due) {
+      if (!span.contains(offset, due)) {
+        return true; // it has been canceled
+      }
+      boolean isWanted = isWanted(due, earliest.size() + 1);
+      if (isWanted) {
+        add(offset, due);
+      }
+      return isWanted;
+    }
+
+    /**
+     * Completes the scan without the messages that {@link #addNext} has not taken.
+     *
+     * @param offset the first of them by due time
+     * @param from a lower bound of their offsets
+     */
+    public void leaveFrom(long offset, long due, long from) {
+      long count = span.count() - foundCount;
+      if (count > 0) {
+        unvisited =
+            new DeferredSpan(
+                from, span.to(), due, offset, span.lastDueMillis(), count, false, OffsetRanges.EMPTY);
+        foundCount += count;
+      }
+      skipTo(span.to());
+    }
+
+    private void add(long offset, long due) {
       foundCount++;
-      if (message.dueMillis() > horizonMillis
-          || (earliest.size() == max && BY_DUE.compare(message, earliest.element()) > 0)) {
-        leave(message);
+      if (due > horizonMillis || !left.isBefore(offset, due)) {
+        left.add(offset, due);
         return;
       }
-      earliest.add(message);
-      if (earliest.size() > max) {
-        leave(earliest.remove());
+      earliest.add(DeferredSpan.of(offset, due));
+      while (!earliest.isEmpty() && !isWanted(earliest.element().dueMillis(), earliest.size())) {
+        leaveLatest();
       }
     }
 
-    private void leave(DeferredSpan messages) {
-      rest = rest == null ? messages : rest.and(messages);
+    /** Whether to load {@code count} messages, the last of which is due at this time. */
+    private boolean isWanted(long due, int count) {
+      return count <= max && due <= horizonMillis && (due <= soonMillis || count <= aheadMax);
+    }
+
+    private void leaveLatest() {
+      DeferredSpan latest = earliest.remove();
+      left.add(latest.from(), latest.dueMillis());
     }
 
     /** The messages to load into memory, sorted by offset. They are due before all the others. */
     private List<DeferredSpan> take() {
-      if (added != null) {
-        leave(added);
-      }
-      while (!earliest.isEmpty() && !isWanted(earliest.element())) {
-        leave(earliest.remove());
+      while (added != null
+          && !earliest.isEmpty()
+          && !added.isBefore(earliest.element().from(), earliest.element().dueMillis())) {
+        leaveLatest();
       }
       return earliest.stream().sorted(Comparator.comparingLong(DeferredSpan::from)).toList();
     }
 
-    private boolean isWanted(DeferredSpan latest) {
-      return (latest.dueMillis() <= soonMillis || earliest.size() <= aheadMax)
-          && (added == null || added.isBefore(latest.from(), latest.dueMillis()));
+    /** The messages that stay in the log once the scan has been loaded; null if there are none. */
+    public DeferredSpan rest() {
+      return Stream.of(left.build(), unvisited, added)
+          .filter(Objects::nonNull)
+          .reduce(DeferredSpan::and)
+          .orElse(null);
     }
   }
 }

@@ -234,8 +234,13 @@ final class UnfinishedMessages {
 
   /** Visits all unfinished messages in ascending order. */
   void forEach(SlotVisitor visitor) {
-    stragglers.forEach(visitor);
-    for (long offset = ringBase; offset < end; offset++) {
+    forEach(0, Long.MAX_VALUE, visitor);
+  }
+
+  /** Visits the unfinished messages in {@code [from, to)} in ascending order. */
+  void forEach(long from, long to, SlotVisitor visitor) {
+    stragglers.forEach(from, to, visitor);
+    for (long offset = Math.max(from, ringBase); offset < Math.min(to, end); offset++) {
       int index = (int) offset & mask;
       if (ring.state[index] != MessageSlots.FINISHED) {
         visitor.visit(offset, ring, index);
@@ -406,13 +411,18 @@ final class UnfinishedMessages {
 
     /** The smallest unfinished offset at or after {@code from}; Long.MAX_VALUE if there is none. */
     long next(long from) {
-      int found = Arrays.binarySearch(offsets, head, tail, from);
-      for (int n = found < 0 ? ~found : found; n < tail; n++) {
+      for (int n = indexFrom(from); n < tail; n++) {
         if (slots.state[n] != MessageSlots.FINISHED) {
           return offsets[n];
         }
       }
       return Long.MAX_VALUE;
+    }
+
+    /** The index of the first entry at or after an offset. */
+    private int indexFrom(long offset) {
+      int found = Arrays.binarySearch(offsets, head, tail, offset);
+      return found < 0 ? ~found : found;
     }
 
     int indexOf(long offset) {
@@ -438,25 +448,48 @@ final class UnfinishedMessages {
     }
 
     /**
-     * Merges the first {@code count} of these offsets into the sorted array, from back to front.
+     * Merges the first {@code count} of these offsets into the sorted array. They take the place of
+     * finished entries nearby, so that the rest of a large array need not move.
      */
     void insertDeferred(long[] added, int count) {
-      if (count == 1 && fillGap(added[0])) {
+      if (count == 0 || (count == 1 && fillGap(added[0]))) {
         return;
       } else if (tail + count > offsets.length) {
         compact(count);
       }
-      int old = tail - 1;
+      int old = closeGaps(indexFrom(added[0]), added[count - 1], count) - 1;
+      tail = Math.max(tail, old + 1 + count);
       for (int n = count - 1; n >= 0; n--) {
         for (; old >= head && offsets[old] > added[n]; old--) {
-          offsets[old + n + 1] = offsets[old];
-          slots.copyTo(slots, old, old + n + 1);
+          move(old, old + n + 1);
         }
         offsets[old + n + 1] = added[n];
         slots.state[old + n + 1] = MessageSlots.DEFERRED;
       }
-      tail += count;
       unfinished += count;
+    }
+
+    /**
+     * Frees {@code count} consecutive entries after all those up to {@code lastOffset}, by removing
+     * finished entries from an index on. Returns the first free index; the others may be past the
+     * tail.
+     */
+    private int closeGaps(int first, long lastOffset, int count) {
+      int removed = 0;
+      int at = first;
+      for (; at < tail && (removed < count || offsets[at] < lastOffset); at++) {
+        if (removed < count && slots.state[at] == MessageSlots.FINISHED) {
+          removed++;
+        } else if (removed > 0) {
+          move(at, at - removed);
+        }
+      }
+      return at - removed;
+    }
+
+    private void move(int from, int to) {
+      offsets[to] = offsets[from];
+      slots.copyTo(slots, from, to);
     }
 
     /**
@@ -494,11 +527,11 @@ final class UnfinishedMessages {
       }
     }
 
-    void forEach(SlotVisitor visitor) {
+    void forEach(long from, long to, SlotVisitor visitor) {
       long[] visitedOffsets = offsets; // clear() may replace the field during a visit
       MessageSlots visited = slots;
-      int end = tail;
-      for (int i = head; i < end; i++) {
+      int end = indexFrom(to);
+      for (int i = indexFrom(from); i < end; i++) {
         if (visited.state[i] != MessageSlots.FINISHED) {
           visitor.visit(visitedOffsets[i], visited, i);
         }

@@ -88,6 +88,20 @@ class LedgerDeferralTest extends LedgerFixture {
   }
 
   @Test
+  void upcomingMessagesAreThoseThatAreDeliveredNext() {
+    consumer(1, 10);
+    offer(5);
+    ledger.requeue(1, 0, 900, NOW);
+    ledger.requeue(1, 1, 500, NOW);
+    ledger.requeue(1, 2, 500, NOW);
+    ledger.requeue(1, 3, 0, NOW);
+    assertThat(ledger.view().upcoming(9, NOW + 900)).containsExactly(0, 1, 2, 3);
+    assertThat(ledger.view().upcoming(9, NOW + 899)).containsExactly(1, 2, 3);
+    assertThat(ledger.view().upcoming(2, NOW + 900)).containsExactly(1, 3);
+    assertThat(ledger.view().upcoming(0, NOW + 900)).isEmpty();
+  }
+
+  @Test
   void aDeferredPublishNeedsNoCapacity() {
     assertThat(offer(1, 0, NOW + 100)).isEqualTo(1);
     assertThat(ledger.deferredCount()).isEqualTo(1);

@@ -10,6 +10,8 @@ import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
+import io.herald.testkit.Seeds;
+import java.util.BitSet;
 
 class UnfinishedMessagesTest {
   private final UnfinishedMessages messages = new UnfinishedMessages(0);
@@ -98,6 +100,39 @@ class UnfinishedMessagesTest {
     finish(0);
     finish(1);
     assertThat(messages.firstExcept(IN_FLIGHT)).isEqualTo(1001);
+  }
+
+  @Test
+  void oldOffsetsAreInsertedInOrderAndKeepTheirData() {
+    long seed = Seeds.first();
+    System.out.println("seed " + seed);
+    Random random = new Random(seed);
+    TreeSet<Long> expected = new TreeSet<>();
+    BitSet used = new BitSet();
+    messages.skipTo(20_000);
+    for (int round = 0; round < 1000; round++) {
+      int from = random.nextInt(19_000);
+      long[] added =
+          random.longs(random.nextInt(30), from, from + 1000).filter(n -> !used.get((int) n))
+              .distinct().sorted().toArray();
+      messages.insert(added, added.length);
+      for (long offset : added) {
+        messages.replace(messages.find(offset), DEFERRED, (int) offset, -1, 0, 0);
+        used.set((int) offset);
+        expected.add(offset);
+      }
+      for (int n = random.nextInt(24); n > 0; n--) {
+        Long offset = expected.ceiling(random.nextLong(20_000));
+        if (offset != null && expected.remove(offset)) {
+          assertThat(messages.attempts(messages.find(offset))).isEqualTo(offset.intValue());
+          finish(offset);
+        }
+      }
+      List<Long> visited = new ArrayList<>();
+      messages.forEach(from, from + 2000, (offset, slots, i) -> visited.add(offset));
+      assertThat(visited).isEqualTo(List.copyOf(expected.subSet((long) from, from + 2000L)));
+    }
+    assertThat(unfinished()).isEqualTo(List.copyOf(expected));
   }
 
   @Test

@@ -91,6 +91,10 @@ public final class HeapBudget {
   /** Messages that channels have read and cannot deliver yet. */
   public static final HeapBudget READ_AHEAD = share("read_ahead", 2, () -> 0);
 
+  /** Copies of delayed messages. They only use borrowed memory, and are evicted to return it. */
+  public static final HeapBudget PREFETCH =
+      share("prefetch", 0, () -> (unusedTopicBytes(lentBytes()) + READ_AHEAD.freeBytes()) / 2);
+
   /** The state that rate limits and statistics keep for each publisher and header value. */
   public static final HeapBudget PUBLISHERS = share("publishers", 1, () -> 0);
 
@@ -209,6 +213,7 @@ public final class HeapBudget {
         CACHE,
         READS,
         READ_AHEAD,
+        PREFETCH,
         PUBLISHERS,
         CONSOLE);
   }

@@ -105,6 +105,40 @@ public record DeferredSpan(
     return all.build();
   }
 
+  /** Collects distinct messages in any order, without an allocation for each. */
+  public static final class Builder {
+    private long from = Long.MAX_VALUE;
+    private long to;
+    private long dueMillis = Long.MAX_VALUE;
+    private long dueOffset = Long.MAX_VALUE;
+    private long lastDueMillis;
+    private long count;
+
+    public void add(long offset, long due) {
+      if (isBefore(offset, due)) {
+        dueMillis = due;
+        dueOffset = offset;
+      }
+      from = Math.min(from, offset);
+      to = Math.max(to, offset + 1);
+      lastDueMillis = Math.max(lastDueMillis, due);
+      count++;
+    }
+
+    /** Whether the given message precedes all collected ones; see {@link DeferredSpan#isBefore}. */
+    public boolean isBefore(long offset, long due) {
+      return due < dueMillis || (due == dueMillis && offset < dueOffset);
+    }
+
+    /** The span of the collected messages; null if there are none. */
+    public DeferredSpan build() {
+      return count == 0
+          ? null
+          : new DeferredSpan(
+              from, to, dueMillis, dueOffset, lastDueMillis, count, false, OffsetRanges.EMPTY);
+    }
+  }
+
   /**
    * An update to a cursor's summaries of deferred messages. It replaces the cursor's state for the
    * offsets in {@code covered}, so it stays correct if an earlier update was lost or arrives late.
