@@ -87,6 +87,7 @@ public final class ChannelLedger {
   final KeyOrder order;
   final Reminders reminders;
   private final Isolation isolation;
+  private final FetchedMessages fetched;
   private final Counters recoveredCounters;
   private OffsetRanges lost = OffsetRanges.EMPTY;
   private long respondedMillis;
@@ -118,6 +119,7 @@ public final class ChannelLedger {
     parked = new ParkedMessages(this, recovered.parked());
     reminders = new Reminders(this);
     newMessages = new NewMessages(this, recovered);
+    fetched = new FetchedMessages(this, isolation);
     redeliveries.recover(recovered, order);
     order.configure(rule);
     policy(policy);
@@ -480,29 +482,7 @@ public final class ChannelLedger {
    * @param dueMillis when it is due, if it was published as deferred; otherwise 0
    */
   public boolean admit(long offset, boolean isForIt, long dueMillis, long nowMillis) {
-    int slot = messages.find(offset);
-    if (messages.state(slot) != FETCHING) {
-      return false;
-    } else if (!isForIt) {
-      finishFetched(offset);
-      changes.skipped(offset, offset + 1);
-      return false;
-    } else if (dueMillis > 0 && messages.failures(slot) == 0 && reminders.isCanceled(offset)) {
-      finishFetched(offset);
-      reminders.dropped(offset, nowMillis);
-      return false;
-    } else if (!order.admits(offset, slot)) {
-      return false;
-    } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
-        || messages.slots(slot).failures[UnfinishedMessages.index(slot)] > 0) {
-      // Deliver a message that has failed before even if the clock has gone back, because it was
-      // already due once. Check failures, not attempts: recovery may overcount attempts.
-      return true;
-    }
-    redeliveries.deferAsNew(offset, dueMillis);
-    reminders.deferred(offset);
-    changes.changed(offset);
-    return false;
+    return fetched.admit(offset, isForIt, dueMillis, nowMillis);
   }
 
   /**
@@ -512,62 +492,7 @@ public final class ChannelLedger {
    */
   public Redelivery redeliver(
       long offset, long publishedMillis, long nowMillis, RedeliverySink sink) {
-    int slot = messages.find(offset);
-    if (messages.state(slot) != FETCHING) {
-      return Redelivery.GONE;
-    }
-    MessageSlots slots = messages.slots(slot);
-    int index = UnfinishedMessages.index(slot);
-    boolean isFirstDelivery = slots.attempts[index] == 0;
-    if (newMessages.isExpired(publishedMillis, nowMillis)) {
-      if (isFirstDelivery) {
-        order.expiresUndelivered(offset);
-      }
-      finishFetched(offset);
-      changes.expired(offset, offset + 1);
-      return Redelivery.EXPIRED;
-    }
-    if (deadLetters.isExhausted(slots.failures[index])) {
-      deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);
-      return Redelivery.SPENT;
-    }
-
-    Redelivery outcome = assign(offset, slot, isFirstDelivery, nowMillis, sink);
-    isolation.fetchEnded(offset);
-    return outcome;
-  }
-
-  private Redelivery assign(
-      long offset, int slot, boolean isFirstDelivery, long nowMillis, RedeliverySink sink) {
-    long wanted = dispatcher.wanted(offset, isFirstDelivery);
-    if (dispatcher.isUnwanted(offset, isFirstDelivery, wanted)) {
-      finishFetched(offset);
-      changes.outcomes.add(Outcome.FILTERED, offset, 0);
-      newMessages.unwantedCount++;
-      return Redelivery.UNWANTED;
-    }
-    dispatcher.slow.timeIs(nowMillis);
-    boolean isSuspect = redeliveries.isSuspect(slot);
-    ConsumerShare consumer = null;
-    if (!window.isClosed()) {
-      consumer =
-          isSuspect
-              ? isolation.pick(offset, wanted)
-              : dispatcher.pick(offset, isFirstDelivery, wanted);
-    }
-    if (consumer == null && isSuspect) {
-      redeliveries.putAsideSuspect(offset, slot, wanted);
-      return Redelivery.PUT_ASIDE;
-    } else if (consumer == null && (!dispatcher.isFiltering() || window.isClosed())) {
-      redeliveries.putBack(offset, slot);
-      return Redelivery.PUT_BACK;
-    } else if (consumer == null) {
-      redeliveries.putAside(offset, slot, wanted);
-      return Redelivery.PUT_ASIDE;
-    }
-    int attempts = window.addAgain(consumer, offset, slot, nowMillis);
-    sink.deliver(consumer.id, offset, attempts);
-    return Redelivery.DELIVERED;
+    return fetched.redeliver(offset, publishedMillis, nowMillis, sink);
   }
 
   /**
@@ -575,10 +500,7 @@ public final class ChannelLedger {
    * keeps its attempt count, but it uses no capacity.
    */
   public void unreadable(long offset) {
-    if (messages.state(messages.find(offset)) == FETCHING) {
-      redeliveries.unreadable.addLast(offset);
-      isolation.fetchEnded(offset);
-    }
+    fetched.unreadable(offset);
   }
 
   /** Resumes all work that was set aside because offsets in {@code [from, to)} were unreadable. */
@@ -592,17 +514,7 @@ public final class ChannelLedger {
 
   /** Finishes a message whose bytes turned out to be damaged or missing. */
   public boolean skip(long offset) {
-    if (messages.state(messages.find(offset)) != FETCHING) {
-      return false;
-    }
-    finishFetched(offset);
-    changes.outcomes.add(Outcome.LOST, offset, 0);
-    return true;
-  }
-
-  private void finishFetched(long offset) {
-    messages.finish(messages.find(offset));
-    changes.finished(offset);
+    return fetched.skip(offset);
   }
 
   public PendingDeadLetters deadLetters() {
