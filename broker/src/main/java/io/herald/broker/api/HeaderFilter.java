@@ -133,10 +133,10 @@ public record HeaderFilter(
     List<Compiled> all = conditions.stream().map(Condition::compile).toList();
     return new Compiled(
         headers -> {
-          boolean isMet =
-              isAnyEnough
-                  ? all.stream().anyMatch(one -> one.test(headers))
-                  : all.stream().allMatch(one -> one.test(headers));
+          boolean isMet = !isAnyEnough;
+          for (int n = 0; n < all.size() && isMet != isAnyEnough; n++) {
+            isMet = all.get(n).test(headers);
+          }
           return isMet != isInverse && (tag.isEmpty() || tag.equals(headers.get(TAG)));
         },
         all.stream().mapToInt(Compiled::instructions).sum());

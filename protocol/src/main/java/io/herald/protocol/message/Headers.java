@@ -110,8 +110,7 @@ public record Headers(
 
   private static final JsonFactory JSON = UntrustedJson.factory();
 
-  private static final ObjectMapper MAPPER =
-      new ObjectMapper(JSON).enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS);
+  private static final ObjectMapper MAPPER = new ObjectMapper(JSON);
 
   /** Headers of messages without partition keys. */
   public Headers(NavigableMap<Long, String> jsonByOffset) {
@@ -299,19 +298,25 @@ public record Headers(
     if (json.isEmpty()) {
       return byName;
     }
-    try {
-      JsonNode read = MAPPER.readTree(json);
-      if (!read.isObject() && !read.isNull()) {
+    try (JsonParser parser = JSON.createParser(json)) {
+      JsonToken first = parser.nextToken();
+      while (first == JsonToken.START_OBJECT && parser.nextToken() == JsonToken.FIELD_NAME) {
+        String name = parser.currentName();
+        boolean isString = parser.nextToken() == JsonToken.VALUE_STRING;
+        byName.put(name, isString ? parser.getText() : asText(MAPPER.readTree(parser)));
+      }
+      boolean isObject = first == JsonToken.START_OBJECT || first == JsonToken.VALUE_NULL;
+      if (!isObject || parser.nextToken() != null) {
         throw new IllegalArgumentException("headers must be a JSON object");
       }
-      for (Map.Entry<String, JsonNode> field : read.properties()) {
-        JsonNode value = field.getValue();
-        byName.put(field.getKey(), value.isValueNode() ? value.asText() : value.toString());
-      }
       return byName;
-    } catch (JsonProcessingException broken) {
+    } catch (IOException broken) {
       throw new IllegalArgumentException("headers must be a JSON object", broken);
     }
+  }
+
+  private static String asText(JsonNode value) {
+    return value.isValueNode() ? value.asText() : value.toString();
   }
 
   /**
