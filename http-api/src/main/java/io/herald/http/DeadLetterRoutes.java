@@ -144,15 +144,24 @@ record DeadLetterRoutes(Broker broker) {
   /** Counts dead letters by the shape of their reason. */
   private static final class Tally implements DeadLetterScan.Visitor {
     private final Map<String, ReasonCount> byShape = new HashMap<>();
+    private final ReasonShape.Cache shapes = new ReasonShape.Cache();
     private long total;
     private long other;
 
     @Override
+    public boolean needsBodies() {
+      return false;
+    }
+
+    @Override
     public boolean take(DeadLetter letter, StoredMessage message) {
-      String shape = ReasonShape.of(letter.reason());
+      String shape = shapes.of(letter.reason());
+      ReasonCount known = byShape.get(shape);
       total++;
-      if (byShape.size() < REASONS_MAX || byShape.containsKey(shape)) {
-        byShape.merge(shape, new ReasonCount(letter.reason(), 1, letter.at()), ReasonCount::plus);
+      if (known != null || byShape.size() < REASONS_MAX) {
+        // Once a group is named by its shape, merging need not compute that again.
+        String name = known != null && known.reason().equals(shape) ? shape : letter.reason();
+        byShape.merge(shape, new ReasonCount(name, 1, letter.at()), ReasonCount::plus);
       } else {
         other++;
       }

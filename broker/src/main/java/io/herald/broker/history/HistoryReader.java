@@ -30,6 +30,7 @@ import scala.Option;
 import scala.concurrent.ExecutionContext;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.OptionConverters;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Reads a segment from the store as a stream with backpressure. Only a few batches of a stream are
@@ -210,6 +211,30 @@ public final class HistoryReader {
   /** The batch that contains {@code offset}, or else the next one; empty if there is none. */
   public CompletionStage<Optional<MessageBatch>> readOne(ReadReply.Stored stored, long offset) {
     return readFirst(stored, batch -> batch.endOffset() > offset);
+  }
+
+  /**
+   * Like {@link #readOne}, but with the following batches that start below {@code endOffset}, up to
+   * about 1 MiB.
+   */
+  public CompletionStage<List<MessageBatch>> readSome(
+      ReadReply.Stored stored, long offset, long endOffset) {
+    AtomicLong bytes = new AtomicLong();
+    Source<List<MessageBatch>, akka.NotUsed> some =
+        batches(stored.below(endOffset))
+            .filter(batch -> batch.endOffset() > offset)
+            .takeWhile(
+                batch ->
+                    batch.endOffset() < endOffset
+                        && bytes.addAndGet(batch.heapBytes()) < GROUP_BYTES_MAX,
+                true)
+            .grouped(Integer.MAX_VALUE);
+    return first(stored, some)
+        .thenCompose(
+            found ->
+                found.isPresent()
+                    ? CompletableFuture.completedStage(found.get())
+                    : readOne(stored, offset).thenApply(next -> next.stream().toList()));
   }
 
   /** The first batch that satisfies the condition, or empty; reads all batches before it. */

@@ -66,6 +66,7 @@ public record MessageFilter(
     private final String[] header; // name and value
     private final Optional<String> key;
     private final Optional<DedupKey> dedupKey;
+    private final boolean needsBodies;
 
     private Matcher(MessageFilter filter) {
       contained = new ByteSearch(filter.contains());
@@ -75,6 +76,12 @@ public record MessageFilter(
       key = filter.key();
       dedupKey = filter.dedupKey();
       header = filter.header().split("=", 2);
+      needsBodies = !filter.contains().isEmpty() || path != null;
+    }
+
+    /** Whether the result depends on a message's body. */
+    public boolean needsBodies() {
+      return needsBodies;
     }
 
     /** Whether a message with its whole body matches. */

@@ -15,12 +15,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
+import io.herald.broker.request.PartitionAccess.NextBatch;
+import java.util.ArrayDeque;
+import java.util.Deque;
 
 /**
  * Reads individual messages from a partition, batch by batch: the newest from memory, others from
  * the store, where a sparse index points to within 256 KiB of the batch.
  */
 public final class MessageReader {
+  /** Ascending offsets that are at most this far apart share a read. */
+  private static final int GAP_MAX = 64;
+
   private final PartitionAccess partition;
   private final long[] offsets;
   private final int bodyBytesMax;
@@ -29,7 +35,10 @@ public final class MessageReader {
   private final List<Long> lost = new ArrayList<>();
   private final List<Long> unreadable = new ArrayList<>();
   private ObjLongConsumer<MessageBatch> visitor = (found, offset) -> {};
+  private final Deque<MessageBatch> following = new ArrayDeque<>();
   private MessageBatch batch;
+  private long walkedOffset; // a message of the batch, and the position of its frame
+  private int walkedPosition;
   private boolean isArchiveOptional;
   private List<Segment> evicted = List.of();
   private long archiveDueNanos;
@@ -61,9 +70,9 @@ public final class MessageReader {
     return this;
   }
 
-  /** The result of a read; the batch is null if the message is lost or unreadable. */
-  private record Read(MessageBatch batch, long missingTo, boolean isUnreadable) {
-    static final Read UNREADABLE = new Read(null, 0, true);
+  /** The result of a read; it has no batch if the message is unreadable. */
+  private record Read(NextBatch found, boolean isUnreadable) {
+    static final Read UNREADABLE = new Read(NextBatch.missingTo(0), true);
   }
 
   private CompletionStage<Read> read(long offset) {
@@ -76,9 +85,7 @@ public final class MessageReader {
       return CompletableFuture.completedStage(Read.UNREADABLE);
     }
     CompletionStage<Read> read =
-        partition
-            .readFrom(offset)
-            .thenApply(found -> new Read(found.batch().orElse(null), found.missingTo(), false));
+        partition.readFrom(offset, endOfRun()).thenApply(found -> new Read(found, false));
     if (!isArchiveOptional) {
       return read;
     }
@@ -87,6 +94,17 @@ public final class MessageReader {
         ? optional
         : NodeRuntime.current()
             .completeAfter(Duration.ofNanos(leftNanos), optional, Read.UNREADABLE);
+  }
+
+  /** The end of the offsets that follow the next one closely. */
+  private long endOfRun() {
+    int last = next;
+    while (last + 1 < offsets.length
+        && offsets[last + 1] > offsets[last]
+        && offsets[last + 1] - offsets[last] <= GAP_MAX) {
+      last++;
+    }
+    return offsets[last] + 1;
   }
 
   private boolean isAnyUnreadableIn(Segment segment) {
@@ -99,14 +117,20 @@ public final class MessageReader {
    */
   public void read(ReplyTarget replyTo, Consumer<MessagesRead> then) {
     while (next < offsets.length && bytes < totalBytesMax) {
+      while (!following.isEmpty() && following.peek().baseOffset() <= offsets[next]) {
+        use(following.remove());
+      }
       boolean isMissing = offsets[next] >= missingFrom && offsets[next] < missingTo;
       if (!isMissing && (batch == null || !batch.contains(offsets[next]))) {
         partition.when(
             read(offsets[next]),
             replyTo,
-            found -> {
-              batch = found.batch();
-              if (found.isUnreadable()) {
+            result -> {
+              NextBatch found = result.found();
+              use(found.batch().orElse(null));
+              following.clear();
+              following.addAll(found.following());
+              if (result.isUnreadable()) {
                 unreadable.add(offsets[next++]);
               } else {
                 missingFrom = offsets[next];
@@ -122,11 +146,21 @@ public final class MessageReader {
     then.accept(new MessagesRead(messages, lost, unreadable, next < offsets.length, missingTo));
   }
 
+  private void use(MessageBatch another) {
+    batch = another;
+    walkedOffset = Long.MAX_VALUE;
+  }
+
   /** Extracts the next message from the batch, or records that it is lost. */
   private void take() {
     long offset = offsets[next++];
     if (batch != null && batch.contains(offset)) {
-      StoredMessage message = StoredMessage.of(batch, batch.position(offset), offset, bodyBytesMax);
+      walkedPosition =
+          offset < walkedOffset
+              ? batch.position(offset)
+              : batch.skip(walkedPosition, (int) (offset - walkedOffset));
+      walkedOffset = offset;
+      StoredMessage message = StoredMessage.of(batch, walkedPosition, offset, bodyBytesMax);
       messages.add(message);
       visitor.accept(batch, offset);
       bytes += message.shownBytes();

@@ -14,11 +14,11 @@ import java.util.Set;
  * @param content the condition on the original message
  */
 public record DeadLetterFilter(Set<Long> ids, Set<String> reasons, MessageFilter.Matcher content) {
-  boolean matches(DeadLetter letter, StoredMessage stored) {
+  boolean matches(DeadLetter letter, StoredMessage stored, ReasonShape.Cache shapes) {
     return (ids.isEmpty() || ids.contains(letter.id()) || ids.contains(stored.id()))
         && (reasons.isEmpty()
             || reasons.contains(letter.reason())
-            || reasons.contains(ReasonShape.of(letter.reason())))
+            || reasons.contains(shapes.of(letter.reason())))
         && content.matches(stored.original(letter));
   }
 }

@@ -24,6 +24,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
+import io.herald.protocol.deadletter.DeadLetterParser;
+import io.herald.protocol.deadletter.ReasonShape;
 
 /**
  * One pass over the dead letters of a channel, partition by partition and oldest first. Only one
@@ -31,9 +33,12 @@ import java.util.concurrent.Executor;
  * because they may be messages that it has just redriven. Each instance runs once.
  */
 public final class DeadLetterScan {
-  private static final int ROUND_MAX = 250;
+  /** The first round is small, because many requests need no more. Later ones double. */
+  private static final int ROUND_MIN = 250;
 
-  private static final int QUERY_ROUNDS_MAX = 100_000 / ROUND_MAX;
+  private static final int ROUND_MAX = 1000;
+
+  private static final int QUERY_LETTERS_MAX = 100_000;
 
   private static final long QUERY_BYTES_MAX = 64 << 20;
 
@@ -44,6 +49,11 @@ public final class DeadLetterScan {
   public interface Visitor {
     /** Takes a dead letter, which is the body of {@code message}; returns whether to continue. */
     boolean take(DeadLetter letter, StoredMessage message);
+
+    /** Whether {@link #take} uses the original body; if not, it may get an empty one. */
+    default boolean needsBodies() {
+      return true;
+    }
 
     /** Whether to read another batch even though {@link #take} returned false for the last one. */
     default boolean wantsMore() {
@@ -85,13 +95,16 @@ public final class DeadLetterScan {
   private final SortedMap<Integer, Long> ends = new TreeMap<>(); // end offsets of unread partitions
   private final List<Long> lost = new ArrayList<>();
   private final List<Long> unreadable = new ArrayList<>();
+  private final ReasonShape.Cache shapes = new ReasonShape.Cache();
   private Visitor visitor;
+  private DeadLetterParser parser;
   private boolean isQuery;
   private TopicName deadLetterTopic;
   private long next;
   private long total;
   private long left;
-  private int rounds;
+  private int roundSize = ROUND_MIN;
+  private long counted; // dead letters read, but at least ROUND_MIN for each round
   private long bytes;
 
   /** {@code executor} parses the dead letters, which takes too long for an event loop. */
@@ -122,6 +135,7 @@ public final class DeadLetterScan {
   /** Visits all dead letters except those that a consumer has in flight or has deferred. */
   CompletionStage<Scanned> run(Visitor receiver) {
     visitor = receiver;
+    parser = new DeadLetterParser(receiver.needsBodies() || filter.content().needsBodies());
     return broker
         .ask(topic, new ShowConfig())
         .thenCompose(answers -> locate(answers.as(ConfigShown.class).get(0)))
@@ -167,15 +181,16 @@ public final class DeadLetterScan {
   }
 
   private CompletionStage<Scanned> proceed(boolean isWanted) {
-    boolean isAtLimit = isQuery && (rounds >= QUERY_ROUNDS_MAX || bytes >= QUERY_BYTES_MAX);
+    boolean isAtLimit = isQuery && (counted >= QUERY_LETTERS_MAX || bytes >= QUERY_BYTES_MAX);
     if (ends.isEmpty() || !isWanted || isAtLimit) {
       return CompletableFuture.completedFuture(
           new Scanned(deadLetterTopic, total, left, lost, unreadable, next, !ends.isEmpty()));
     }
     int partition = ends.firstKey();
     long from = partition == MessageId.partition(next) ? MessageId.offset(next) : 0;
-    rounds++;
-    return read(partition, from, ROUND_MAX)
+    int max = isQuery ? (int) Math.min(roundSize, QUERY_LETTERS_MAX - counted) : roundSize;
+    roundSize = Math.min(2 * roundSize, ROUND_MAX);
+    return read(partition, from, max)
         .thenCompose(answers -> onRead(partition, answers.get(partition)));
   }
 
@@ -192,6 +207,7 @@ public final class DeadLetterScan {
     boolean isWanted = true;
     long end = Math.min(ends.get(partition), read.end());
     long readTo = read.next();
+    counted += Math.max(ROUND_MIN, read.messages().size());
     for (StoredMessage message : read.messages()) {
       if (!isWanted || MessageId.offset(message.id()) >= end) {
         readTo = MessageId.offset(message.id());
@@ -222,8 +238,8 @@ public final class DeadLetterScan {
   private boolean offer(StoredMessage message) {
     bytes += message.bodyBytes();
     Optional<DeadLetter> letter =
-        message.deadLetter().filter(each -> isOwn(each) && filter.matches(each, message));
-    if (letter.isEmpty()) {
+        message.isDeadLetter() ? parser.parse(message.body()) : Optional.empty();
+    if (letter.isEmpty() || !isOwn(letter.get()) || !filter.matches(letter.get(), message, shapes)) {
       left++;
       return true;
     }

@@ -32,7 +32,7 @@ import java.util.function.LongUnaryOperator;
 public record ReadDeadLetters(
     int partition, ChannelName channel, long from, int max, boolean includesTaken)
     implements PartitionRequest, Retryable {
-  private static final long BYTES_MAX = 256 * 1024;
+  private static final long BYTES_MAX = 768 * 1024;
   private static final int OFFSETS_MAX = 10_000; // maximum number checked per request
 
   /** The offsets of the dead letters to read, and the channel's state when they were selected. */
@@ -88,19 +88,28 @@ public record ReadDeadLetters(
   private static void read(PartitionAccess access, Waiting waiting, ReplyTarget replyTo) {
     new MessageReader(access, waiting.offsets(), Integer.MAX_VALUE, BYTES_MAX)
         .toleratingOutage()
-        .read(
-            replyTo,
-            read ->
-                replyTo.answer(
-                    new DeadLettersRead(
-                        read.messages(),
-                        withoutGaps(access, read.lost()),
-                        read.unreadable(),
-                        next(access, waiting, read),
-                        waiting.end(),
-                        waiting.total(),
-                        waiting.room(),
-                        waiting.seeks())));
+        .read(replyTo, read -> replyTo.answer(page(access, waiting, withoutLargeLast(read))));
+  }
+
+  /** A very large dead letter gets a page by itself, so that the page fits between nodes. */
+  private static MessagesRead withoutLargeLast(MessagesRead read) {
+    int last = read.messages().size() - 1;
+    return last < 1 || read.messages().get(last).shownBytes() <= BYTES_MAX
+        ? read
+        : new MessagesRead(
+            read.messages().subList(0, last), read.lost(), read.unreadable(), true, read.missingTo());
+  }
+
+  private static DeadLettersRead page(PartitionAccess access, Waiting waiting, MessagesRead read) {
+    return new DeadLettersRead(
+        read.messages(),
+        withoutGaps(access, read.lost()),
+        read.unreadable(),
+        next(access, waiting, read),
+        waiting.end(),
+        waiting.total(),
+        waiting.room(),
+        waiting.seeks());
   }
 
   /** A rewound channel counts the gaps of compacted segments as unread until it reaches them. */

@@ -106,6 +106,11 @@ public final class Redrive implements DeadLetterScan.Visitor {
   }
 
   @Override
+  public boolean needsBodies() {
+    return !isDryRun;
+  }
+
+  @Override
   public boolean wantsMore() {
     return redriven < limit;
   }

@@ -100,19 +100,28 @@ public interface PartitionAccess {
    * @param missingTo if the requested offset is missing, the first offset after that gap
    * @param batch the batch with the requested offset. If that offset is missing, this is either
    *     empty or the batch that starts at {@code missingTo}
+   * @param following the batches after {@code batch} that were read with it
    */
-  record NextBatch(long missingTo, Optional<MessageBatch> batch) {
-    public static NextBatch of(MessageBatch batch) {
-      return new NextBatch(batch.baseOffset(), Optional.of(batch));
+  record NextBatch(long missingTo, Optional<MessageBatch> batch, List<MessageBatch> following) {
+    /** The result of a read that has found at least one batch. */
+    public static NextBatch of(List<MessageBatch> batches) {
+      MessageBatch first = batches.get(0);
+      return new NextBatch(
+          first.baseOffset(), Optional.of(first), batches.subList(1, batches.size()));
     }
 
     public static NextBatch missingTo(long offset) {
-      return new NextBatch(offset, Optional.empty());
+      return new NextBatch(offset, Optional.empty(), List.of());
     }
   }
 
   /** Like {@link #read}, but also reports how many of the following offsets are missing. */
-  CompletionStage<NextBatch> readFrom(long offset);
+  default CompletionStage<NextBatch> readFrom(long offset) {
+    return readFrom(offset, offset + 1);
+  }
+
+  /** Also returns some of the following batches, if offsets up to {@code endOffset} are wanted. */
+  CompletionStage<NextBatch> readFrom(long offset, long endOffset);
 
   NodeArchive archive();
 

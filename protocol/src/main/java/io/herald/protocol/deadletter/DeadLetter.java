@@ -70,15 +70,7 @@ public record DeadLetter(
    */
   public static final int ROUNDS_MAX = 5;
 
-  /**
-   * Limits the number of JSON tokens. A dead letter has about 50, whereas arbitrary JSON can be 30
-   * times as large once parsed.
-   */
-  private static final StreamReadConstraints FEW_TOKENS =
-      StreamReadConstraints.builder().maxTokenCount(1000).build();
-
-  private static final ObjectMapper MAPPER =
-      new ObjectMapper(UntrustedJson.factory().setStreamReadConstraints(FEW_TOKENS));
+  private static final ObjectMapper MAPPER = new ObjectMapper();
 
   /**
    * Creates the dead letter for a message, which may itself be a dead letter.
@@ -188,44 +180,6 @@ public record DeadLetter(
 
   /** Parses the output of {@link #toJson}; empty if the text is not a dead letter. */
   public static Optional<DeadLetter> parse(byte[] json) {
-    try {
-      JsonNode read = MAPPER.readTree(json);
-      byte[] body =
-          read.has("body")
-              ? read.path("body").asText().getBytes(StandardCharsets.UTF_8)
-              : Base64.getDecoder().decode(read.path("body_base64").asText());
-      String key = read.path("key").asText();
-      int rounds = read.path("rounds").asInt(1);
-      Optional<DeadLetter> first =
-          read.has("first")
-              ? Optional.of(story(read.path("first"), key, body, 1, Optional.empty()))
-              : Optional.empty();
-      return body.length == 0
-          ? Optional.empty()
-          : Optional.of(story(read, key, body, rounds, first));
-    } catch (IOException | RuntimeException notALetter) {
-      return Optional.empty();
-    }
-  }
-
-  private static DeadLetter story(
-      JsonNode read, String key, byte[] body, int rounds, Optional<DeadLetter> first) {
-    byte[] digits = read.path("id").asText().getBytes(StandardCharsets.UTF_8);
-    long id = digits.length == MessageId.LENGTH ? MessageId.decode(digits, 0) : MessageId.NONE;
-    if (id == MessageId.NONE) {
-      throw new IllegalArgumentException("no message ID");
-    }
-    return new DeadLetter(
-        read.path("topic").asText(),
-        read.path("channel").asText(),
-        id,
-        read.path("timestamp").asLong(),
-        read.path("attempts").asInt(),
-        read.path("reason").asText(),
-        Instant.parse(read.path("at").asText()),
-        key,
-        body,
-        rounds,
-        first);
+    return new DeadLetterParser(true).parse(json);
   }
 }

@@ -2,6 +2,9 @@ package io.herald.protocol.deadletter;
 
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
 
 /**
  * Reduces a failure reason to what all failures with the same cause have in common, such as {@code
@@ -53,6 +56,37 @@ public final class ReasonShape {
     shape = ofWords(shape);
     shape = LIST.matcher(shape).replaceAll(ANY);
     return shape.equals(reason) ? shape : of(shape);
+  }
+
+  /**
+   * Remembers shapes, because the patterns cost more than reading a dead letter. Reasons that differ
+   * only in their digits share an entry. Not thread-safe.
+   */
+  public static final class Cache {
+    private static final int ENTRIES_MAX = 256;
+
+    private final Map<String, String> shapes = new HashMap<>();
+
+    /** The same as {@link ReasonShape#of}. */
+    public String of(String reason) {
+      String lower = reason.toLowerCase(Locale.ROOT);
+      if (lower.contains("http") || lower.contains("status")) { // only here do digits differ
+        return cached(reason);
+      }
+      char[] masked = reason.toCharArray();
+      for (int at = 0; at < masked.length; at++) {
+        masked[at] = masked[at] >= '0' && masked[at] <= '9' ? '0' : masked[at];
+      }
+      String shape = cached(new String(masked));
+      return shape.indexOf('0') < 0 ? shape : cached(reason);
+    }
+
+    private String cached(String reason) {
+      if (shapes.size() == ENTRIES_MAX) {
+        shapes.clear();
+      }
+      return shapes.computeIfAbsent(reason, ReasonShape::of);
+    }
   }
 
   private static String ofWords(String text) {

@@ -110,6 +110,19 @@ class DeadLetterTest {
   }
 
   @Test
+  void aParserWithoutBodiesReadsAllElse() {
+    byte[] first = letter(new byte[] {-1}).withKey("k").toJson();
+    byte[] again = letter("failed", "mail", Instant.EPOCH, first).withKey("k").toJson();
+    DeadLetterParser parser = new DeadLetterParser(false);
+    for (byte[] json : new byte[][] {first, again, first}) {
+      DeadLetter read = parser.parse(json).orElseThrow();
+      assertThat(read.body()).isEmpty();
+      String withoutBody = new String(json, UTF_8).replaceFirst("\"body.*", "");
+      assertThat(new String(read.toJson(), UTF_8)).isEqualTo(withoutBody + "\"body\":\"\"}");
+    }
+  }
+
+  @Test
   void otherInputIsNotParsedAsADeadLetter() {
     for (String text : new String[] {"", "hello", "{}", "[1]", "{\"id\":\"x\",\"body\":\"y\"}"}) {
       assertThat(DeadLetter.parse(text.getBytes(UTF_8))).as(text).isEmpty();

@@ -56,6 +56,20 @@ class ReasonShapeTest {
   }
 
   @Test
+  void theCacheGivesTheSameShapes() {
+    long seed = Long.getLong("seed", 1);
+    Random random = new Random(seed);
+    String[] parts = {"a", "0", "7", "503", "903", " ", " ", ":", "HTTP ", "Status:", "Error", "'"};
+    ReasonShape.Cache cache = new ReasonShape.Cache();
+    for (int n = 0; n < 5000; n++) {
+      StringBuilder text = new StringBuilder();
+      random.ints(1 + n % 4, 0, parts.length).forEach(at -> text.append(parts[at]));
+      String reason = text.toString();
+      assertThat(cache.of(reason)).as("seed %d: %s", seed, reason).isEqualTo(ReasonShape.of(reason));
+    }
+  }
+
+  @Test
   void longReasonsDoNotOverflowTheStack() {
     for (String part : List.of("\\\"", "a.", "1 ", "a'", " 'a")) {
       assertThat(ReasonShape.of("\"'" + part.repeat(10_000))).isNotEmpty();
