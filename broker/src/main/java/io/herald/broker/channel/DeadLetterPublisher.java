@@ -78,7 +78,11 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private record Waiter(
       List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> rejected) {}
 
-  DeadLetterPublisher(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable, MessageCopies copies) {
+  DeadLetterPublisher(
+      ChannelContext context,
+      ChannelLedger ledger,
+      UnreadableRanges unreadable,
+      MessageCopies copies) {
     this.copies = copies;
     this.context = context;
     this.spec = context.spec();

@@ -59,7 +59,9 @@ final class MessageCopy {
         frame,
         0,
         frame.length,
-        dueMillis == 0 ? Deferrals.NONE : new Deferrals(new long[] {offset}, new long[] {dueMillis}),
+        dueMillis == 0
+            ? Deferrals.NONE
+            : new Deferrals(new long[] {offset}, new long[] {dueMillis}),
         new BatchMetadata(publishers.build(), DedupKeys.NONE, audience, headers));
   }
 }

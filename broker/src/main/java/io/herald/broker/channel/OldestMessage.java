@@ -13,8 +13,8 @@ import io.herald.protocol.message.Origins;
 import io.herald.protocol.message.Origins.Origin;
 import java.util.Arrays;
 import java.util.Optional;
-import java.util.stream.IntStream;
 import java.util.function.LongFunction;
+import java.util.stream.IntStream;
 
 /**
  * Keeps {@link Count#OLDEST} up to date: the age of a channel's backlog. The publish times of
@@ -201,14 +201,14 @@ final class OldestMessage {
       Deferrals deferrals = batch.deferrals();
       Origins origins = batch.metadata().headers().origins();
       return deferrals.size() <= bytesMax / DEFERRAL_BYTES / 2
-              ? new Entry(batch.baseOffset(), batch.endOffset(), nanos, deferrals, 0, origins)
-              : new Entry(
-                  batch.baseOffset(),
-                  batch.endOffset(),
-                  nanos,
-                  Deferrals.NONE,
-                  deferrals.size() == batch.count() ? earliestDueMillis(deferrals) : 0,
-                  origins);
+          ? new Entry(batch.baseOffset(), batch.endOffset(), nanos, deferrals, 0, origins)
+          : new Entry(
+              batch.baseOffset(),
+              batch.endOffset(),
+              nanos,
+              Deferrals.NONE,
+              deferrals.size() == batch.count() ? earliestDueMillis(deferrals) : 0,
+              origins);
     }
 
     private static long earliestDueMillis(Deferrals deferrals) {

@@ -33,7 +33,10 @@ final class Prefetch implements MessageFetch.Receiver {
   private long bytesMax; // for the current pass
 
   Prefetch(
-      ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable, MessageCopies copies) {
+      ChannelContext context,
+      ChannelLedger ledger,
+      UnreadableRanges unreadable,
+      MessageCopies copies) {
     this.ledger = ledger;
     this.view = ledger.view();
     this.copies = copies;

@@ -66,7 +66,8 @@ final class SpanCopies {
     MessageCopy copy = new MessageCopy(batch, offset, walkedPosition, due);
     latestFirst.add(copy);
     count(copy.heapBytes());
-    while (bytes > bytesMax || (bytes > shareBytes && latestFirst.element().dueMillis > nowMillis)) {
+    while (bytes > bytesMax
+        || (bytes > shareBytes && latestFirst.element().dueMillis > nowMillis)) {
       MessageCopy latest = latestFirst.remove();
       uncopied.add(latest.offset, latest.dueMillis);
       count(-latest.heapBytes());

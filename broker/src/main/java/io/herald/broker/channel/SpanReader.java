@@ -1,11 +1,11 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.ParkedMessages;
 import io.herald.broker.delivery.ParkedMessages.Scan;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.broker.delivery.ChannelLedger;
 import java.util.TreeMap;
 
 /**
@@ -29,7 +29,10 @@ final class SpanReader {
   private boolean isWaking;
 
   SpanReader(
-      ChannelContext context, UnreadableRanges unreadable, ChannelLedger ledger, MessageCopies cache) {
+      ChannelContext context,
+      UnreadableRanges unreadable,
+      ChannelLedger ledger,
+      MessageCopies cache) {
     this.unreadable = unreadable;
     this.context = context;
     this.ledger = ledger;

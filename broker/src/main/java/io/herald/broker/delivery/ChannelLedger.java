@@ -9,7 +9,6 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.Outcomes.Outcome;
-import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;

@@ -1,26 +1,11 @@
 package io.herald.broker.delivery;
 
-import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.DEFERRED;
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
-import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
-import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.SPENT;
-import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING;
+
+import io.herald.broker.delivery.ChannelLedger.RedeliverySink;
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
-import io.herald.broker.delivery.FailureReasons.Report;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
-import io.herald.persistence.cursor.CursorEvent.Counters;
-import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
-import io.herald.persistence.cursor.CursorState;
-import io.herald.persistence.cursor.DeferredSpan;
-import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.timeline.MessageEvent;
-import io.herald.protocol.message.MessageBatch.Deferrals;
-import io.herald.protocol.message.Origins.Origin;
-import java.util.function.BooleanSupplier;
-import java.util.random.RandomGenerator;
-import java.util.stream.LongStream;
-import io.herald.broker.delivery.ChannelLedger.RedeliverySink;
 
 /**
  * Decides what becomes of a requeued or due message once its bytes have been fetched: it is
@@ -78,8 +63,7 @@ final class FetchedMessages {
     return false;
   }
 
-  Redelivery redeliver(
-      long offset, long publishedMillis, long nowMillis, RedeliverySink sink) {
+  Redelivery redeliver(long offset, long publishedMillis, long nowMillis, RedeliverySink sink) {
     int slot = messages.find(offset);
     if (messages.state(slot) != FETCHING) {
       return Redelivery.GONE;

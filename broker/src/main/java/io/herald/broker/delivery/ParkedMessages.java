@@ -10,11 +10,11 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.PriorityQueue;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
-import java.util.Objects;
 import java.util.stream.Stream;
 
 /**
@@ -639,7 +639,14 @@ public final class ParkedMessages {
       if (count > 0) {
         unvisited =
             new DeferredSpan(
-                from, span.to(), due, offset, span.lastDueMillis(), count, false, OffsetRanges.EMPTY);
+                from,
+                span.to(),
+                due,
+                offset,
+                span.lastDueMillis(),
+                count,
+                false,
+                OffsetRanges.EMPTY);
         foundCount += count;
       }
       skipTo(span.to());

@@ -395,6 +395,7 @@ final class UnfinishedMessages {
     private int head; // index of the first unfinished message
     private int tail;
     private int unfinished;
+    private int lastFound; // most operations look up one offset several times
 
     MessageSlots slots() {
       return slots;
@@ -426,8 +427,10 @@ final class UnfinishedMessages {
     }
 
     int indexOf(long offset) {
-      int found = Arrays.binarySearch(offsets, head, tail, offset);
-      return Math.max(found, -1);
+      if (lastFound < head || lastFound >= tail || offsets[lastFound] != offset) {
+        lastFound = Math.max(Arrays.binarySearch(offsets, head, tail, offset), -1);
+      }
+      return lastFound;
     }
 
     void append(long offset, MessageSlots from, int index) {

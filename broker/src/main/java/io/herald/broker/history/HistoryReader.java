@@ -24,13 +24,13 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import scala.Option;
 import scala.concurrent.ExecutionContext;
 import scala.concurrent.Future;
 import scala.jdk.javaapi.OptionConverters;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Reads a segment from the store as a stream with backpressure. Only a few batches of a stream are

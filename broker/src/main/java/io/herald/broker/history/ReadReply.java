@@ -1,12 +1,12 @@
 package io.herald.broker.history;
 
 import io.herald.persistence.archive.ArchiveException;
+import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import io.herald.persistence.partition.OffsetIndex;
 
 /** Where the batch with a given offset can be read. */
 public sealed interface ReadReply {
@@ -48,7 +48,14 @@ public sealed interface ReadReply {
         long eventMessagesMax,
         Supplier<Segment> current,
         Function<Segment, ArchiveException> onMissing) {
-      this(persistenceId, fromSequenceNr, endOffset, eventMessagesMax, OffsetIndex.EMPTY, current, onMissing);
+      this(
+          persistenceId,
+          fromSequenceNr,
+          endOffset,
+          eventMessagesMax,
+          OffsetIndex.EMPTY,
+          current,
+          onMissing);
     }
 
     /**
@@ -77,7 +84,8 @@ public sealed interface ReadReply {
     }
 
     Stored from(long sequenceNr) {
-      return new Stored(persistenceId, sequenceNr, endOffset, eventMessagesMax, index, current, onMissing);
+      return new Stored(
+          persistenceId, sequenceNr, endOffset, eventMessagesMax, index, current, onMissing);
     }
 
     public boolean isArchived() {

@@ -91,7 +91,9 @@ final class SegmentEvents {
 
   private Source<EventEnvelope, NotUsed> rest(NodeArchive archive) {
     Segment segment = stored.current().get();
-    if (segment == null || nextSequenceNr > toSequenceNr || Math.max(nextOffset, segment.baseOffset()) >= stored.endOffset()) {
+    if (segment == null
+        || nextSequenceNr > toSequenceNr
+        || Math.max(nextOffset, segment.baseOffset()) >= stored.endOffset()) {
       return Source.empty();
     } else if (segment.isArchived()) {
       return archive.read(stored.persistenceId(), segment, nextSequenceNr, stored.current());

@@ -2,22 +2,22 @@ package io.herald.broker.inspect;
 
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.PartitionAccess.NextBatch;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.ObjLongConsumer;
-import io.herald.broker.request.PartitionAccess.NextBatch;
-import java.util.ArrayDeque;
-import java.util.Deque;
 
 /**
  * Reads individual messages from a partition, batch by batch: the newest from memory, others from

@@ -12,7 +12,9 @@ import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.config.ChannelSettings;
 import io.herald.protocol.deadletter.DeadLetter;
+import io.herald.protocol.deadletter.DeadLetterParser;
 import io.herald.protocol.deadletter.DeadLetterTopic;
+import io.herald.protocol.deadletter.ReasonShape;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -24,8 +26,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import io.herald.protocol.deadletter.DeadLetterParser;
-import io.herald.protocol.deadletter.ReasonShape;
 
 /**
  * One pass over the dead letters of a channel, partition by partition and oldest first. Only one
@@ -239,7 +239,9 @@ public final class DeadLetterScan {
     bytes += message.bodyBytes();
     Optional<DeadLetter> letter =
         message.isDeadLetter() ? parser.parse(message.body()) : Optional.empty();
-    if (letter.isEmpty() || !isOwn(letter.get()) || !filter.matches(letter.get(), message, shapes)) {
+    if (letter.isEmpty()
+        || !isOwn(letter.get())
+        || !filter.matches(letter.get(), message, shapes)) {
       left++;
       return true;
     }

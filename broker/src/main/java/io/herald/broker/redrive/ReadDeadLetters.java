@@ -97,7 +97,11 @@ public record ReadDeadLetters(
     return last < 1 || read.messages().get(last).shownBytes() <= BYTES_MAX
         ? read
         : new MessagesRead(
-            read.messages().subList(0, last), read.lost(), read.unreadable(), true, read.missingTo());
+            read.messages().subList(0, last),
+            read.lost(),
+            read.unreadable(),
+            true,
+            read.missingTo());
   }
 
   private static DeadLettersRead page(PartitionAccess access, Waiting waiting, MessagesRead read) {

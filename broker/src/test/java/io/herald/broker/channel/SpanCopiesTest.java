@@ -57,7 +57,8 @@ class SpanCopiesTest {
 
   private MessageBatch log() {
     long[] offsets = LongStream.range(0, COUNT).toArray();
-    List<byte[]> bodies = LongStream.of(offsets).mapToObj(n -> ("m" + n).getBytes(US_ASCII)).toList();
+    List<byte[]> bodies =
+        LongStream.of(offsets).mapToObj(n -> ("m" + n).getBytes(US_ASCII)).toList();
     byte[] frames = FramedMessages.of(bodies, 0, PublishMetadata.UNKNOWN).frames();
     return MessageBatch.stamped(0, 0, COUNT, frames, new Deferrals(offsets, dues), 1);
   }

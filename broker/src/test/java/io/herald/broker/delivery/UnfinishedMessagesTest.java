@@ -5,13 +5,13 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGHT;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.testkit.Seeds;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.List;
 import java.util.Random;
 import java.util.TreeSet;
 import org.junit.jupiter.api.Test;
-import io.herald.testkit.Seeds;
-import java.util.BitSet;
 
 class UnfinishedMessagesTest {
   private final UnfinishedMessages messages = new UnfinishedMessages(0);
@@ -113,8 +113,12 @@ class UnfinishedMessagesTest {
     for (int round = 0; round < 1000; round++) {
       int from = random.nextInt(19_000);
       long[] added =
-          random.longs(random.nextInt(30), from, from + 1000).filter(n -> !used.get((int) n))
-              .distinct().sorted().toArray();
+          random
+              .longs(random.nextInt(30), from, from + 1000)
+              .filter(n -> !used.get((int) n))
+              .distinct()
+              .sorted()
+              .toArray();
       messages.insert(added, added.length);
       for (long offset : added) {
         messages.replace(messages.find(offset), DEFERRED, (int) offset, -1, 0, 0);

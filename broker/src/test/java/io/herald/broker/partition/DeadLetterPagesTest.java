@@ -69,7 +69,8 @@ class DeadLetterPagesTest {
   }
 
   private DeadLettersRead read(long from) {
-    PartitionReply reply = world.ask(new ReadDeadLetters(0, new ChannelName("c"), from, 1000, true));
+    PartitionReply reply =
+        world.ask(new ReadDeadLetters(0, new ChannelName("c"), from, 1000, true));
     return (DeadLettersRead) ((PartitionReply.Answered) reply).answer();
   }
 

@@ -12,6 +12,7 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageBatch.Deferrals;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import io.herald.testkit.Await;
@@ -25,7 +26,6 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
-import io.herald.protocol.message.MessageId;
 
 /** Messages whose due times are unrelated to their offsets share their reads from the store. */
 class ScatteredDelaysTest {
@@ -44,7 +44,8 @@ class ScatteredDelaysTest {
 
   @BeforeEach
   void start(@TempDir Path directory) {
-    world = PartitionWorld.embedded(directory, TOPIC, new Limits(1 << 26, 1, Duration.ofDays(1), 0));
+    world =
+        PartitionWorld.embedded(directory, TOPIC, new Limits(1 << 26, 1, Duration.ofDays(1), 0));
     world.isLost = offset -> batchesRead.incrementAndGet() < 0;
     world.start(false, "c");
     consumer = world.subscribe("c", 600_000).ready(COUNT);

@@ -1,10 +1,10 @@
 package io.herald.protocol.deadletter;
 
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Reduces a failure reason to what all failures with the same cause have in common, such as {@code
@@ -59,8 +59,8 @@ public final class ReasonShape {
   }
 
   /**
-   * Remembers shapes, because the patterns cost more than reading a dead letter. Reasons that differ
-   * only in their digits share an entry. Not thread-safe.
+   * Remembers shapes, because the patterns cost more than reading a dead letter. Reasons that
+   * differ only in their digits share an entry. Not thread-safe.
    */
   public static final class Cache {
     private static final int ENTRIES_MAX = 256;

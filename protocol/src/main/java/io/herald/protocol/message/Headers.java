@@ -4,7 +4,6 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.JsonToken;
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.text.UntrustedJson;
@@ -192,11 +191,13 @@ public record Headers(
     if (isEmpty()) {
       return NONE;
     }
+    PartitionKeys someKeys = keys.within(from, to);
     Headers some =
-        new Headers(
-                new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), keys.within(from, to))
-            .with(timestamps.within(from, to))
-            .with(origins.within(from, to));
+        jsonByOffset.isEmpty()
+            ? new Headers(
+                jsonByOffset, someKeys, Timestamps.NONE, Origins.NONE, someKeys.sizeBytes())
+            : new Headers(new TreeMap<>(jsonByOffset.subMap(from, true, to, false)), someKeys);
+    some = some.with(timestamps.within(from, to)).with(origins.within(from, to));
     return some.isEmpty() ? NONE : some;
   }
 

@@ -65,7 +65,9 @@ class ReasonShapeTest {
       StringBuilder text = new StringBuilder();
       random.ints(1 + n % 4, 0, parts.length).forEach(at -> text.append(parts[at]));
       String reason = text.toString();
-      assertThat(cache.of(reason)).as("seed %d: %s", seed, reason).isEqualTo(ReasonShape.of(reason));
+      assertThat(cache.of(reason))
+          .as("seed %d: %s", seed, reason)
+          .isEqualTo(ReasonShape.of(reason));
     }
   }
 
