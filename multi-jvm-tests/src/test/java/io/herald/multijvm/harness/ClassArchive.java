@@ -2,6 +2,7 @@ package io.herald.multijvm.harness;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
 import java.io.File;
 import java.io.IOException;
@@ -24,11 +25,12 @@ import java.util.zip.CRC32;
 /**
  * A class data sharing archive like the one from {@code ./herald build}. Without it, a node spends
  * most of its startup time loading classes. It is created once for the classes under test and
- * reused by later runs; if that fails, nodes just start more slowly. Nodes with the Cassandra store
- * load thousands more classes and use a separate archive.
+ * reused by later runs. If that fails, so does every test that starts a node, because slow starts
+ * would go unnoticed. Nodes with the Cassandra store load thousands more classes and use a separate
+ * archive.
  */
 public final class ClassArchive {
-  private static final Duration LIMIT = Duration.ofMinutes(15);
+  private static final Duration LIMIT = Duration.ofMinutes(2);
 
   /** Libraries that change a program's behavior merely by being on the class path. */
   private static final Pattern FOREIGN =
@@ -38,14 +40,22 @@ public final class ClassArchive {
   private static final Pattern SIGNED = Pattern.compile("bc(prov|pkix|util)-");
 
   private static List<String> options; // null until first requested
+  private static AssertionError failure; // null unless its training run has failed
   private static volatile List<String> optionsOnCassandra; // null until there is a Cassandra
 
   private ClassArchive() {}
 
   /** JVM options for a node: its class path and the archive. */
   public static synchronized List<String> options() throws Exception {
-    if (options == null) {
-      options = options("classes", List.of());
+    if (options == null && failure == null) {
+      try {
+        options = options("classes", List.of());
+      } catch (AssertionError failed) {
+        failure = failed; // so that the other tests do not repeat the run
+      }
+    }
+    if (failure != null) {
+      throw new AssertionError(failure.getMessage(), failure);
     }
     return options;
   }
@@ -150,15 +160,19 @@ public final class ClassArchive {
     Path made = data.resolveSibling(data.getFileName() + ".jsa");
     List<String> command = JavaCommand.forHerald();
     command.addAll(List.of("-XX:+UseG1GC", "-XX:ArchiveClassesAtExit=" + made));
+    command.add("-Dherald.training-minutes=60"); // unlike LIMIT, it does not scale with the load
     command.addAll(List.of("-cp", classPath, "io.herald.apps.TrainingRun", data.toString()));
     command.addAll(settings);
     ChildProcess training = ChildProcess.start(command, WorkDirectory.newLog("training"));
     training.closeInput(); // it runs a pipe that reads standard input to its end
-    if (training.awaitEnd(LIMIT) == 0) {
-      Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never expose a partial archive
-    } else {
-      System.err.println("no class archive, so nodes start slowly: " + training.logTail());
+    boolean hasEnded = Await.isMetWithin(LIMIT, () -> !training.isAlive());
+    training.kill9();
+    if (!hasEnded || training.awaitEnd(LIMIT) != 0 || Files.notExists(made)) {
+      throw new AssertionError(
+          "the training run for the class archive %s: %s"
+              .formatted(hasEnded ? "has failed" : "does not end", training.logTail()));
     }
+    Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never expose a partial archive
     WorkDirectory.delete(data);
   }
 

@@ -21,8 +21,8 @@ public final class EarlyArchive implements LauncherSessionListener {
   private static void make() {
     try {
       ClassArchive.options();
-    } catch (Exception failure) {
-      // The first test that starts a node retries and reports the failure.
+    } catch (Exception | AssertionError failure) {
+      // The tests that start a node report it.
     }
   }
 }
