@@ -5,8 +5,8 @@ import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
+import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.multijvm.harness.SharedCassandra;
-import io.herald.multijvm.harness.StartsCluster;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.List;
@@ -18,9 +18,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Nodes on Cassandra spread idle partitions by their number, and busy ones by their load. */
 @Tag("long")
-@Tag("campaign")
 @HeraldOnly("does not move topics")
-@StartsCluster
+@MostlyWaits
 class PlacementByLoadTest {
   /** Their shards are six apart, so round robin puts them on the same node. */
   private static final List<String> HOT = List.of("hotA", "hotG");
