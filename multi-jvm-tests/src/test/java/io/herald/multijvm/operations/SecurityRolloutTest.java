@@ -21,6 +21,7 @@ import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.JavaCommand;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.testkit.tls.TestIdentity;
@@ -144,9 +145,10 @@ class SecurityRolloutTest {
   }
 
   private static List<String> javaService() {
-    String java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
-    String classPath = System.getProperty("java.class.path");
-    return List.of(java, "-XX:TieredStopAtLevel=1", "-cp", classPath, JavaService.class.getName());
+    List<String> command = JavaCommand.shortLived();
+    command.addAll(List.of("-XX:+UseSerialGC", "-cp", System.getProperty("java.class.path")));
+    command.add(JavaService.class.getName());
+    return command;
   }
 
   private void startOpenCluster() throws Exception {
