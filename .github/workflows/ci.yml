@@ -8,6 +8,10 @@ permissions:
   contents: read
 jobs:
   verify:
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: ${{ fromJSON(github.event_name == 'schedule' && '["campaigns"]' || '["lint simulation short long", "integrations"]') }}
     runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 90 }}
     steps:
@@ -26,7 +30,7 @@ jobs:
       # Packages and network namespaces require root.
       - run: sudo --preserve-env env PATH="$PATH" SHIPPED_JAVA_HOME="$JAVA_HOME_25_X64" .ci/run $STAGES
         env:
-          STAGES: ${{ github.event_name == 'schedule' && 'campaigns' || '' }}
+          STAGES: ${{ matrix.stages }}
   # The two commands of the README, on the other platforms.
   platforms:
     strategy:
