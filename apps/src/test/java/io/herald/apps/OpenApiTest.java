@@ -145,6 +145,9 @@ class OpenApiTest {
     nsqd.call(409, "POST /import/declare" + target + "x", "");
     nsqd.call(200, "POST /import/declare" + target, "");
     nsqd.call(200, "GET /import/status?topic=imported", "");
+    nsqd.call(200, "POST /message/cancel?topic=imported&key=k", "");
+    nsqd.call(200, "GET /import/markers?topic=imported&partition=0&segment=0&event=1", "");
+    nsqd.call(404, "GET /import/markers?topic=imported&partition=1", "");
     String undeclared = target.replace("channel=c", "channel=d");
     nsqd.call(404, "POST /import/messages" + undeclared + "&once=1", message);
     nsqd.call(400, "POST /import/messages" + target + "&once=1", message + "y");

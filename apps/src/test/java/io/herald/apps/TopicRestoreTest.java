@@ -228,6 +228,34 @@ class TopicRestoreTest {
   }
 
   @Test
+  void aMergeLeavesOutTheRemindersThatWereCanceledSinceTheDeletion() throws Exception {
+    create("due", "late", "work");
+    for (String key : List.of("sealed", "open", "replaced", "kept")) {
+      node.publish("due&at=1&key=" + key, key);
+    }
+    backUpAndDelete("due");
+    create("due", "work");
+    node.post("/message/cancel?topic=due&key=sealed");
+    node.publish("due", "x".repeat(1 << 20));
+    node.publish("due&at=1&key=missed", "missed");
+    node.publish("due&at=1&key=replaced&replace=true", "replacement");
+    node.post("/message/cancel?topic=due&key=missed");
+    node.post("/message/cancel?topic=due&key=open");
+    create("due", "late");
+
+    assertThat(merge(0, "due")).contains("2 unfinished messages", "left out 6 reminders");
+
+    node.publish("due&at=1", "last");
+    for (String channel : List.of("late", "work")) {
+      try (NsqConnection consumer = node.consumer("due", channel, 9)) {
+        assertThat(take(consumer, 4))
+            .map(each -> each.text().replaceFirst("x+", "x"))
+            .containsExactlyInAnyOrder("x", "replacement", "kept", "last");
+      }
+    }
+  }
+
+  @Test
   void orderSurvives() throws Exception {
     create("f&ordered=true", "work");
     node.post("/channel/config?topic=f&channel=work&order-by=publisher");

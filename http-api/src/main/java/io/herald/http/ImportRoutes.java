@@ -4,6 +4,7 @@ import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.IMPORT;
 import static io.herald.http.route.Access.MONITOR_NODE;
 import static io.herald.http.route.Access.MONITOR_TOPIC;
+import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
@@ -14,6 +15,7 @@ import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportBatch.Layout;
 import io.herald.broker.imports.ImportService;
 import io.herald.broker.imports.ImportService.Target;
+import io.herald.broker.imports.ReadMarkers;
 import io.herald.broker.request.Published;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
@@ -37,6 +39,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
     routes
         .addOwn("GET", "/import/store", MONITOR_NODE, any -> completedFuture(imports.describe()))
         .addOwn("GET", "/import/status", MONITOR_TOPIC, it -> imports.status(target(it)))
+        .addOwn("GET", "/import/markers", SEARCH_TOPIC, this::markers)
         .addOwn("POST", "/import/declare", ADMIN_TOPIC, this::declare)
         .addOwnReading("POST", "/import/messages", IMPORT, this::append);
   }
@@ -47,6 +50,19 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
       throw HttpError.invalid("ephemeral topics and channels cannot be imported");
     }
     return new Target(exchange.topic(), channel);
+  }
+
+  private CompletionStage<ReadMarkers.Markers> markers(Exchange exchange) {
+    return imports.markers(
+        target(exchange).topic(),
+        new ReadMarkers(
+            partition(exchange),
+            exchange.query().number("segment", 0, Long.MAX_VALUE, 0),
+            exchange.query().number("event", 1, Long.MAX_VALUE, 1)));
+  }
+
+  private static int partition(Exchange exchange) {
+    return (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION, 0);
   }
 
   /** A client that fails over between addresses must not spread one import over two stores. */
@@ -68,7 +84,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
     if (key.isEmpty() || key.length() > KEY_CHARACTERS_MAX) {
       throw HttpError.invalid("once: must have 1 to " + KEY_CHARACTERS_MAX + " characters");
     }
-    int partition = (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION, 0);
+    int partition = partition(exchange);
     Layout layout = layout(exchange, target);
     boolean hasOrigins = exchange.query().isTrue("origins");
     if (hasOrigins && layout == Layout.PLAIN) {

@@ -31,7 +31,7 @@ import java.util.TreeSet;
  * redeliver what it has finished since.
  */
 record MissedMessages(
-    RestoreTarget target, TopicName topic, TopicState backup, MergeProgress progress) {
+    RestoreTarget target, TopicName topic, TopicState backup, MergeProgress progress, CanceledReminders canceled) {
 
   /** Serves all channels of the backup in one partition, and returns the number of copies. */
   long copy(int partition) throws NodeException {
@@ -79,6 +79,7 @@ record MissedMessages(
     long copies = 0;
     while (!left.isEmpty()) {
       byte[] frames = target.frames(topic, partition, left.firstKey());
+      canceled.refresh(partition);
       List<Message> batch = new ArrayList<>();
       long last = left.firstKey();
       long bytes = 0;
@@ -87,12 +88,15 @@ record MissedMessages(
           at = MessageFrame.next(frames, at)) {
         MessageResponse found = left.get(MessageId.offset(MessageFrame.id(frames, at)));
         if (found != null) {
-          batch.add(message(frames, at, found, channel));
-          bytes += batch.get(batch.size() - 1).storedBytes();
+          Message copy = message(frames, at, found, channel);
+          if (!canceled.includes(copy, found.offset())) {
+            batch.add(copy);
+            bytes += copy.storedBytes();
+          }
           last = found.offset();
         }
       }
-      if (!batch.isEmpty()) { // otherwise, retention has just deleted the first one
+      if (!batch.isEmpty()) { // otherwise, they are canceled, or retention has just deleted one
         String label = MergeProgress.missedLabel(partition, last, channel);
         var all = new ImportBatch(batch, Layout.FULL, target.keepsOrigins());
         target.append(topic, Optional.of(channel), partition, Optional.of(label), all);

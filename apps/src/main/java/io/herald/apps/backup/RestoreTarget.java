@@ -10,6 +10,7 @@ import io.herald.apps.text.TextTable;
 import io.herald.broker.imports.ImportBatch;
 import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
+import io.herald.broker.imports.ReadMarkers.Markers;
 import io.herald.broker.request.OrderingRules;
 import io.herald.common.retry.Retries;
 import io.herald.config.RuntimeSettings;
@@ -105,6 +106,7 @@ final class RestoreTarget {
   private final PrintStream err;
   private final String siteId;
   private final boolean keepsOrigins;
+  private final boolean listsMarkers;
   private final String runId = UUID.randomUUID().toString();
   private final Retries retries;
   private long batches;
@@ -123,6 +125,7 @@ final class RestoreTarget {
     StoreInfo store = readStore();
     this.siteId = store.siteId();
     this.keepsOrigins = store.keepsOrigins();
+    this.listsMarkers = store.listsMarkers();
   }
 
   private StoreInfo readStore() throws NodeException {
@@ -132,6 +135,20 @@ final class RestoreTarget {
   /** Whether restored messages can keep their attempts and publish times. */
   boolean keepsOrigins() {
     return keepsOrigins;
+  }
+
+  /** False while some node is of a release that cannot cancel by key. */
+  boolean listsMarkers() {
+    return listsMarkers;
+  }
+
+  Markers markers(TopicName topic, int partition, long segment, long event) throws NodeException {
+    RequestTarget page =
+        at("/import/markers", topic)
+            .with("partition", partition)
+            .with("segment", segment)
+            .with("event", event);
+    return read(page, Markers.class);
   }
 
   StoreInfo store() throws NodeException {

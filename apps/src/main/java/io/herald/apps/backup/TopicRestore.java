@@ -69,6 +69,7 @@ final class TopicRestore {
   private final TopicName name;
   private final boolean merges;
   private final RestoreTarget target;
+  private final CanceledReminders canceled;
   private final PrintStream err;
   private final ProgressLines progress;
   private final Map<ChannelName, ExtractedTopic> deadLetterTopics = new TreeMap<>();
@@ -90,6 +91,7 @@ final class TopicRestore {
   private long bufferedBytes;
   private long restoredMessages;
   private long existingMessages;
+  private long canceledMessages;
   private long restoredLetters;
   private long existingLetters;
 
@@ -97,6 +99,7 @@ final class TopicRestore {
     this.merges = merges;
     this.name = name;
     this.target = target;
+    this.canceled = new CanceledReminders(target, name);
     this.err = err;
     this.progress = new ProgressLines(err::println, System::nanoTime);
   }
@@ -269,7 +272,7 @@ final class TopicRestore {
 
   private void count(Message message, Optional<DeadLetter> letter) {
     ownLetters += letter.isPresent() ? 1 : 0;
-    hasReminders |= message.dueMillis() > 0 && !message.key().isEmpty();
+    hasReminders |= CanceledReminders.isReminder(message);
     messages++;
     bytes += message.storedBytes();
     largestBody = Math.max(largestBody, message.body().length);
@@ -306,15 +309,15 @@ final class TopicRestore {
     } else if (stored.restored() == messages - ownLetters && !target.areLimitsSuspended(name)) {
       return; // an operator may have unpaused the topic since
     }
-    if (found.isPresent() && hasReminders) {
-      err.println(
-          "warning: the restored reminders are delivered even if their keys were canceled or"
-              + " replaced since the deletion; repeat those requests after this command");
-    }
     if (stored.earlier().isEmpty()) { // otherwise they are complete, and may have been redriven
       restoreDeadLetters();
     }
     layout = target.require(name);
+    if (hasReminders) { // a key may have had another partition when it was canceled
+      for (int partition : layout.tails().keySet()) {
+        canceled.refresh(partition);
+      }
+    }
     List<String> limits = new ArrayList<>(RestoreTarget.LIMITS);
     if (found.isPresent()) {
       limits.removeAll(target.ownLimits(name, topic.state()).keySet());
@@ -427,6 +430,11 @@ final class TopicRestore {
     } else {
       reportCounts();
     }
+    if (canceledMessages > 0) {
+      err.printf(
+          "left out %s that clients have canceled or replaced since%n",
+          TextTable.count(canceledMessages, "reminder"));
+    }
     if (missing > 0) {
       throw NodeException.incomplete(
           "the backup lacks about %s of topic %s or its dead letters; see herald verify --backup"
@@ -483,9 +491,21 @@ final class TopicRestore {
     }
 
     void flush() throws NodeException {
-      if (batch.isEmpty()) {
-        return;
+      if (to.equals(name) && batch.stream().anyMatch(CanceledReminders::isReminder)) {
+        canceled.refresh(partition); // clients keep canceling while the restore runs
+        int all = batch.size();
+        batch.removeIf(each -> canceled.includes(each, CanceledReminders.BEFORE_ALL));
+        canceledMessages += all - batch.size();
       }
+      if (!batch.isEmpty()) {
+        store();
+      }
+      batch.clear();
+      bufferedBytes -= batchBytes;
+      batchBytes = 0;
+    }
+
+    private void store() throws NodeException {
       Optional<String> label = Optional.empty();
       if (to.equals(name)) {
         isPartlyRestored = true; // also if the outcome is unknown
@@ -504,9 +524,6 @@ final class TopicRestore {
       } else {
         restoredLetters += batch.size();
       }
-      batch.clear();
-      bufferedBytes -= batchBytes;
-      batchBytes = 0;
     }
   }
 }

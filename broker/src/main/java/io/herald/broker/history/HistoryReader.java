@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import scala.Option;
@@ -248,9 +249,14 @@ public final class HistoryReader {
    * visitor's last result.
    */
   public CompletionStage<Boolean> scan(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
+    return visit(stored, batches(stored), visitor);
+  }
+
+  private <T> CompletionStage<Boolean> visit(
+      ReadReply.Stored stored, Source<T, akka.NotUsed> source, Predicate<T> visitor) {
     return first(
             stored,
-            batches(stored)
+            source
                 .map(visitor::test)
                 .takeWhile(wantsMore -> wantsMore, true)
                 .fold(true, (before, wantsMore) -> wantsMore)
@@ -264,6 +270,19 @@ public final class HistoryReader {
    */
   CompletionStage<Boolean> scanForClient(ReadReply.Stored stored, Predicate<MessageBatch> visitor) {
     return forClient(stored, memory.runForClient(() -> scan(stored, visitor)));
+  }
+
+  /** Like {@link #scanForClient}, with sequence numbers, and with batches that have only markers. */
+  CompletionStage<Boolean> scanEvents(
+      ReadReply.Stored stored, BiPredicate<Long, MessageBatch> visitor) {
+    Source<EventEnvelope, akka.NotUsed> all =
+        new SegmentEvents(stored, journal)
+            .events(archive)
+            .takeWhile(event -> batch(event).endOffset() <= stored.endOffset());
+    return forClient(
+        stored,
+        memory.runForClient(
+            () -> visit(stored, all, event -> visitor.test(event.sequenceNr(), batch(event)))));
   }
 
   /**

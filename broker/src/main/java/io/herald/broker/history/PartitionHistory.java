@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BiPredicate;
 import java.util.function.IntFunction;
 import java.util.function.Predicate;
 
@@ -192,6 +193,15 @@ public final class PartitionHistory {
                 wantsMore
                     ? scan(next, offset, visitor)
                     : CompletableFuture.completedFuture(Done.getInstance()));
+  }
+
+  /**
+   * Passes a segment's events with their sequence numbers to a visitor, also those without
+   * messages. The result is false if the visitor has returned false.
+   */
+  public CompletionStage<Boolean> scanEvents(
+      Segment segment, long sequenceNr, BiPredicate<Long, MessageBatch> visitor) {
+    return reader.scanEvents(locator.locate(segment, sequenceNr), visitor);
   }
 
   /**

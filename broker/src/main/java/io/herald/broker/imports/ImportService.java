@@ -5,6 +5,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import akka.Done;
 import io.herald.broker.Broker;
 import io.herald.broker.api.FramedMessages;
+import io.herald.broker.imports.ReadMarkers.Markers;
 import io.herald.broker.inspect.DescribePartition;
 import io.herald.broker.inspect.DescribePartition.PartitionDescription;
 import io.herald.broker.inspect.MessageFilter;
@@ -91,8 +92,10 @@ public final class ImportService {
    *
    * @param maxMsgSize the largest body that it accepts, in bytes
    * @param keepsOrigins whether it accepts a batch with origins
+   * @param listsMarkers whether it can list its cancellations by key
    */
-  public record StoreInfo(String siteId, long maxMsgSize, List<Disk> disks, boolean keepsOrigins) {}
+  public record StoreInfo(
+      String siteId, long maxMsgSize, List<Disk> disks, boolean keepsOrigins, boolean listsMarkers) {}
 
   /** A channel, or without one the topic itself, whose messages go to all of its channels. */
   public record Target(TopicName topic, Optional<ChannelName> channel) {
@@ -142,11 +145,22 @@ public final class ImportService {
             .siteId()
             .orElseThrow(
                 () -> new BrokerException(Reason.NOT_AVAILABLE, "this node is still starting"));
-    return new StoreInfo(siteId, maxMsgSize, store.disks(), keepsOrigins());
+    return new StoreInfo(siteId, maxMsgSize, store.disks(), keepsOrigins(), listsMarkers());
   }
 
   private boolean keepsOrigins() {
     return format.get().isAtLeast(DataFormat.V7);
+  }
+
+  private boolean listsMarkers() {
+    return format.get().isAtLeast(DataFormat.V9);
+  }
+
+  public CompletionStage<Markers> markers(TopicName topic, ReadMarkers page) {
+    if (!listsMarkers()) {
+      throw BrokerException.needs(DataFormat.V9);
+    }
+    return broker.ask(topic, page).thenApply(all -> all.as(Markers.class).get(page.partition()));
   }
 
   public CompletionStage<Status> status(Target target) {

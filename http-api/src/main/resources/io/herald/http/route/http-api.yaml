@@ -612,6 +612,19 @@ nsqd:
     summary: Check whether a topic or channel exists and is paused
     query: &importTarget {topic: TopicName The topic., 'channel?': 'ChannelName The channel; without it, the topic itself.'}
     returns: ImportStatus
+  GET /import/markers:
+    id: listImportMarkers
+    tag: Import
+    role: read
+    summary: List the cancellations by key that a partition retains
+    description: A restore leaves out the reminders that they cancel. This gets 503 until data format 9 is on.
+    query:
+      topic: TopicName The topic.
+      partition?: 0..1024=0 The partition; 1024 is the overflow.
+      segment?: int64 The `next_segment` of the previous page.
+      event?: int64 The `next_event` of the previous page.
+    returns: ImportMarkers
+    errors: {404: TOPIC_NOT_FOUND PARTITION_NOT_FOUND}
   POST /import/declare:
     id: declareImport
     tag: Import
@@ -1998,6 +2011,17 @@ schemas:
       max_msg_size: integer In bytes.
       disks: ImportDisk[] The disks that may receive a message; none with Cassandra.
       keeps_origins: boolean Whether `POST /import/messages` accepts `origins`.
+      lists_markers: boolean Whether `GET /import/markers` is available.
+  ImportMarkers:
+    fields:
+      markers: ImportMarker[]
+      next_segment: int64
+      next_event: int64
+      complete: boolean Whether the end of the log was reached. The next page then has later cancellations.
+  ImportMarker:
+    fields:
+      before: int64 It cancels the deferred publishes below this offset.
+      key: string
   ImportDisk:
     fields:
       name: string
