@@ -11,7 +11,7 @@ import java.util.function.Consumer;
 /**
  * Compares this node's clock with the timestamps that other nodes send every 10 s. It warns about
  * skew, and suspends expiry on this node while most other clocks differ by more than {@link
- * NodeClock#ERROR_MAX}. Thread-safe.
+ * NodeClock#ERROR_MAX}. A clock that agrees vouches for a new node's. Thread-safe.
  *
  * <p>A delayed message makes its sender's clock seem behind, but never ahead. A peer's clock is
  * therefore reported as behind only if that peer also finds this node's clock ahead.
@@ -41,8 +41,10 @@ final class ClockSkew {
    *
    * @param ownLeadMillis how far this node's clock is ahead of the sender's, as measured by the
    *     sender; see {@link #leadMillis}
+   * @param steadyMillis the sender's {@link NodeClock#steadyMillis}
    */
-  synchronized void recordTimestamp(String address, long sentMillis, long ownLeadMillis) {
+  synchronized void recordTimestamp(
+      String address, long sentMillis, long ownLeadMillis, long steadyMillis) {
     long apparent = sentMillis - NodeClock.millis();
     long skew = Math.max(apparent, -ownLeadMillis);
     long now = NodeClock.monotonicMillis();
@@ -55,6 +57,8 @@ final class ClockSkew {
     boolean isOutvoted = 2 * disagreeing > peers.size();
     if (isOutvoted) {
       NodeClock.doubt();
+    } else if (Math.abs(apparent) < WARN_FROM_MILLIS) {
+      NodeClock.confirm(steadyMillis);
     }
     if (Math.abs(skew) >= WARN_FROM_MILLIS && before.lines().allows(NodeClock.monotonicNanos())) {
       warnings.accept(

@@ -33,9 +33,10 @@ public final class MetricsBroadcaster {
    * @param address the node's address, for logging
    * @param sentMillis the sender's clock, in milliseconds since the epoch
    * @param leadMillis a lower bound on how far the receiver's clock is ahead of the sender's
+   * @param steadyMillis how long the sender's clock has run without a jump
    */
   record NodeSample(
-      String node, MetricsSample step, String address, long sentMillis, long leadMillis)
+      String node, MetricsSample step, String address, long sentMillis, long leadMillis, long steadyMillis)
       implements NodeMessage {}
 
   /** Starts exchanging metrics with the reachable nodes {@code others}. Call it only once. */
@@ -46,7 +47,7 @@ public final class MetricsBroadcaster {
         NodeActors.supervised(
             Behaviors.<NodeSample>receiveMessage(
                 sample -> {
-                  skew.recordTimestamp(sample.address(), sample.sentMillis(), sample.leadMillis());
+                  skew.recordTimestamp(sample.address(), sample.sentMillis(), sample.leadMillis(), sample.steadyMillis());
                   history.add(sample.node(), sample.step());
                   return Behaviors.same();
                 })),
@@ -59,7 +60,7 @@ public final class MetricsBroadcaster {
           for (Address node : others.get()) {
             long lead = skew.leadMillis(node.hostPort());
             NodeActors.on(system, node.toString(), NAME)
-                .tell(new NodeSample(history.self(), busiest, self, NodeClock.millis(), lead));
+                .tell(new NodeSample(history.self(), busiest, self, NodeClock.millis(), lead, NodeClock.steadyMillis()));
           }
         });
   }

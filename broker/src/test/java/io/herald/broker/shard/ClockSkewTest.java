@@ -25,14 +25,14 @@ class ClockSkewTest {
   }
 
   private void hear(String node, long aheadMillis) {
-    skew.recordTimestamp(node, NodeClock.millis() + aheadMillis, Math.max(0, -aheadMillis));
+    skew.recordTimestamp(node, NodeClock.millis() + aheadMillis, Math.max(0, -aheadMillis), DAY);
   }
 
   @Test
   void persistentSkewIsLoggedOnceAndDelayedMessagesAreNot() {
     for (int sample = 0; sample < 20; sample++) {
       hear("ahead", 600_000);
-      skew.recordTimestamp("delayed", NodeClock.millis() - 30_000, 0);
+      skew.recordTimestamp("delayed", NodeClock.millis() - 30_000, 0, 0);
       hear("right", 0);
     }
     assertThat(warnings).singleElement().asString().contains("clock of ahead is", "ahead of this");
@@ -41,11 +41,24 @@ class ClockSkewTest {
   @Test
   void aClockIsBehindByWhatItsNodeConfirms() {
     hear("ahead", 600_000);
-    skew.recordTimestamp("late", NodeClock.millis() - 50_000, 20_000);
+    skew.recordTimestamp("late", NodeClock.millis() - 50_000, 20_000, 0);
 
     assertThat(skew.leadMillis("ahead")).isPositive();
     assertThat(skew.leadMillis("late")).isZero();
     assertThat(warnings).last().asString().contains("clock of late is 20s behind");
+  }
+
+  @Test
+  void aNewNodeExpiresMessagesOnceASteadyClockAgrees() {
+    skew.recordTimestamp("also new", NodeClock.millis(), 0, 0);
+    hear("ahead", 600_000);
+    assertThat(NodeClock.mayExpire(DAY)).isFalse();
+    hear("right", 0);
+    assertThat(NodeClock.mayExpire(DAY)).isTrue();
+
+    NodeClock.doubt();
+    hear("right", 0);
+    assertThat(NodeClock.mayExpire(DAY)).isFalse();
   }
 
   @Test

@@ -178,6 +178,20 @@ public final class NodeClock {
     node.beginDoubt();
   }
 
+  /** How long this clock has run without a jump, up to the time after which it is trusted. */
+  public static long steadyMillis() {
+    return node.jump == null ? Math.min(node.steadyNanos(), TRUSTED_AFTER) / NANOS_PER_MILLI : 0;
+  }
+
+  /**
+   * Takes over the {@link #steadyMillis} of another node that has the same time. A node that has
+   * joined a cluster would otherwise deliver expired messages for up to an hour. A doubt is not
+   * ended this way, because this clock may have stored wrong times.
+   */
+  public static void confirm(long steadyMillis) {
+    node.extendSteady(steadyMillis * NANOS_PER_MILLI);
+  }
+
   /**
    * Resumes from the time that {@link #save} stored. Call this at node startup.
    *
@@ -276,7 +290,13 @@ public final class NodeClock {
     return monotonic.getAsLong() - steadySince;
   }
 
-  private void beginDoubt() {
+  private synchronized void extendSteady(long nanos) {
+    if (!wasDoubted && jump == null && nanos > steadyNanos()) {
+      steadySince = monotonic.getAsLong() - nanos;
+    }
+  }
+
+  private synchronized void beginDoubt() {
     steadySince = monotonic.getAsLong();
     wasDoubted = true;
   }
