@@ -6,14 +6,15 @@ import io.herald.broker.history.ReadReply;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Finds the unread deferred messages that were published before the partition started, so that a
- * channel can count and list them without a consumer. It reads only segments with a due time in the
+ * Finds the unread deferred messages that were published before the partition started, or that a
+ * rewind has returned to, so that a channel can count and list them without a consumer. It reads only segments with a due time in the
  * future. Delivery does not depend on it, so it leaves out what it cannot read. Runs in its {@link
  * Channel}.
  */
@@ -46,6 +47,20 @@ final class DeferredScan {
     }
     left = left.union(uncounted.within(Math.max(includedTo, ledger.readOffset()), readableTo));
     includedTo = Math.max(includedTo, readableTo);
+    start();
+  }
+
+  /** Scans the offsets that a seek has made unread; {@code readTo} is the read position before it. */
+  void rewound(long readTo) {
+    if (ledger.readOffset() < readTo) {
+      OffsetRanges again = OffsetRanges.of(ledger.readOffset(), readTo);
+      deferred.exclude(again);
+      left = left.union(again);
+      start();
+    }
+  }
+
+  private void start() {
     if (found == null && !left.isEmpty()) {
       found =
           new DeferredAhead(
@@ -90,7 +105,9 @@ final class DeferredScan {
   }
 
   private void onAnswer(long from, ReadReply reply) {
-    if (reply instanceof ReadReply.Stored stored) {
+    if (reply instanceof ReadReply.Stored stored && !isWorthReading(stored.current().get())) {
+      skipTo(stored.endOffset());
+    } else if (reply instanceof ReadReply.Stored stored) {
       reading = context.history().read(stored, from);
       pull(reading, Math.max(from + 1, stored.endOffset()));
       return;
@@ -101,6 +118,12 @@ final class DeferredScan {
     }
     skipTo(from + 1);
     proceed();
+  }
+
+  private static boolean isWorthReading(Segment segment) {
+    return segment != null
+        && !segment.isEvicted()
+        && (segment.isOpen() || segment.times().lastDueMillis() > NodeClock.millis());
   }
 
   /** Reads on to {@code end}, which is the end of the stream's segment. */

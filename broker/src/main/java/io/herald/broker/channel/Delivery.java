@@ -425,9 +425,9 @@ final class Delivery {
   /** Resumes after a seek; {@code readTo} is the read position before it. */
   void restart(long readTo) {
     replayedTo = Math.max(replayedTo, readTo);
-
     batches.clear();
     offered = null;
+    deferredScan.rewound(readTo);
     publishConsumerStats();
     publishStats(); // the caller may read the statistics immediately
   }

@@ -9,6 +9,12 @@ import io.herald.broker.inspect.TraceMessage;
 import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.EmptyChannel;
+import io.herald.broker.request.DiscardPolicy;
+import io.herald.broker.request.MoveChannel.Destination;
+import io.herald.broker.request.MoveChannel.Direction;
+import io.herald.broker.request.SeekResult;
+import io.herald.broker.seek.SeekChannel;
+import io.herald.protocol.message.MessageId;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.TopicRequest;
 import io.herald.cluster.node.FormatInUse;
@@ -24,7 +30,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a channel without consumers reports after its partition has crashed. */
+/** What a channel without consumers reports after its partition has crashed, or after a rewind. */
 class RestartedChannelTest {
   private static final ChannelName MAIL = new ChannelName("mail");
 
@@ -72,6 +78,27 @@ class RestartedChannelTest {
     assertThat(deferred.total()).isEqualTo(21);
     assertThat(deferred.entries()).hasSize(21);
     assertThat(peek(PeekState.READY).total()).isEqualTo(10);
+  }
+
+  @Test
+  void deferredMessagesAreCountedAndListedAfterARewind() {
+    long first = MessageId.offset(world.expectAppended(world.append(0, List.of("now"))).firstId());
+    for (int n = 0; n < 10; n++) {
+      defer("later", "later");
+      world.publish("now");
+    }
+    world.apply(new EmptyChannel(MAIL));
+    defer("after emptying");
+
+    for (int round = 0; round < 2; round++) { // the second follows a consumer's reads
+      var start = List.of(new Destination(0, first, Direction.EITHER));
+      ask(new SeekChannel(MAIL, 0, start, DiscardPolicy.CONFIRMED), SeekResult.class);
+      assertThat(peek(PeekState.DEFERRED).total()).isEqualTo(21);
+      assertThat(peek(PeekState.READY).total()).isEqualTo(11);
+      TestConsumer consumer = world.subscribe("mail", 60_000).ready(11);
+      consumer.consume(11);
+      consumer.leave();
+    }
   }
 
   @Test
