@@ -108,11 +108,13 @@ function listen() {
     lastEventAt = page.answeredAt = Date.now();
     page.answer = JSON.parse(event.data);
     show();
+    identifyIfUnknown();
   });
   stream.addEventListener('same', () => { // the data is unchanged, but ages must be redrawn
     if (page !== asked) return;
     lastEventAt = page.answeredAt = Date.now();
     show();
+    identifyIfUnknown();
   });
   stream.addEventListener('alive', () => { lastEventAt = Date.now(); });
   stream.addEventListener('rejection', event => {
@@ -385,6 +387,11 @@ async function identify() {
   if (isAnother) forget();
   else if (!me.may_monitor) listen(); // closes the stream
   show();
+}
+
+/** If the first attempt has failed, the user would have no buttons. The stream reports failures. */
+function identifyIfUnknown() {
+  if (!me.version) identify().catch(() => {});
 }
 
 function start() {

@@ -20,6 +20,13 @@ import org.junit.jupiter.api.Assumptions;
 public final class Browser implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofSeconds(20);
 
+  /**
+   * Chromium aborts its pending requests when any network interface of the machine changes, as it
+   * does when a fault test starts beside it. A page that lacks a script stays blank.
+   */
+  private static final String RELOAD_IF_A_FILE_FAILS =
+      "addEventListener('error', it => it.target.matches?.('script, link[rel=stylesheet]') && location.reload(), true)";
+
   private final Playwright playwright;
   private final com.microsoft.playwright.Browser browser;
   private final List<String> complaints = new CopyOnWriteArrayList<>();
@@ -54,6 +61,7 @@ public final class Browser implements AutoCloseable {
     double timeout = Await.scaled(LIMIT).toMillis();
     person.setDefaultTimeout(timeout);
     PlaywrightAssertions.setDefaultAssertionTimeout(timeout);
+    person.addInitScript(RELOAD_IF_A_FILE_FAILS);
     Page page = person.newPage();
     page.onPageError(complaints::add);
     page.onConsoleMessage(

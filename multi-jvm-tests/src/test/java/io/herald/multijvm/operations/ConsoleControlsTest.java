@@ -167,6 +167,16 @@ class ConsoleControlsTest {
   }
 
   @Test
+  void theButtonsAppearAlthoughRequestsFailWhileThePageLoads() {
+    Page page = open("topics/" + topic);
+    for (String lost : List.of("**/static/parts.js", "**/view/me")) {
+      page.route(lost, Route::abort, new Page.RouteOptions().setTimes(1));
+    }
+    page.reload();
+    assertThat(button(page, "Create channel")).isVisible();
+  }
+
+  @Test
   void aDoubleClickActsOnceHoweverFastTheNodeIs() throws Exception {
     finish("a", "b");
     Page page = open("topics/" + topic + "/ch?tab=replay");
