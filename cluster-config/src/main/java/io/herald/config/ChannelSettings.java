@@ -246,7 +246,7 @@ public record ChannelSettings(
 
   private static String exceeds(
       Setting<Duration> setting, Duration value, Setting<Duration> cap, Duration max) {
-    return "%s (%s) must not be longer than %s (%s); change both together"
+    return "%s (%s) must not be longer than %s (%s); change both together, or the other one first"
         .formatted(setting.name(), setting.write(value), cap.name(), cap.write(max));
   }
 

@@ -73,10 +73,10 @@ class AuditTrailTest {
             entry(0, "a:4151", "/channel/seek", "to=timestamp:1797854400000&dry_run=false", 200),
             entry(0, "b:4151", "/channel/seek", "to=timestamp:1797854400000&dry_run=false", 404),
             entry(0, "c:4151", "/channel/seek", "to=timestamp:1797854400000&dry_run=false", 503),
-            entry(60, "a:4151", "/channel/%d", "%zz", 401));
+            entry(60, "a:4151", "/channel/%d", "%zz&a=b+c", 401));
     assertThat(told(false, entries))
         .containsExactly(
-            "alice tried to call POST /channel/%d for orders/billing (%zz); rejected by a: 401",
+            "alice tried to call POST /channel/%d for orders/billing (%zz, a=b c); rejected by a: 401",
             "alice moved orders/billing to another message (to=2026-12-21T12:00:00Z) on a; rejected by c: 503");
   }
 

@@ -96,7 +96,7 @@ async function rewind(page, topic, offered) {
   const channels = new Intl.ListFormat('en').format(new Set(offered.seeks.map(seek => seek.channel)));
   ask({
     title: `Move ${channels} back`,
-    text: `This redelivers ${plural(replayed, 'message')}: the discarded ones, and any later ones that are already finished. ${warnings}`,
+    text: `This redelivers ${plural(replayed, 'message')}: the discarded ones, and any later ones that are already finished, or were canceled by their ID. ${warnings}`,
     action: 'Undo',
     run: async () => {
       const done = await seekAll(topic, offered.seeks, false);
