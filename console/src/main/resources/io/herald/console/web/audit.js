@@ -15,6 +15,7 @@ export function draw(page, data) {
         <td class="name ${action.rejected ? 'urgent' : ''}">${action.text}</td>
         <td class="wide soft">${action.from}</td></tr>`)}</tbody></table></div>
       ${pager(page, data.total, data.actions.length)}`
+      : data.total ? pager(page, data.total, 0)
       : html`<p class="soft">${page.query.filter ? `No changes match “${page.query.filter}”.` : 'No changes are known.'}</p>`}
     <p class="soft">Only recent changes are shown here. The node logs contain all of them, under the <code>audit</code> logger.</p>`;
 }

@@ -269,13 +269,17 @@ export function rows(page, name, list, keyOf, draw) {
   return html`<tbody data-rows=${name}>${repeat(shown, keyOf, draw)}</tbody>`;
 }
 
-/** Pagination controls for a long list. */
+/** Pagination controls for a long list. Past its end, this opens the last page. */
 export function pager(page, all, shown, limit = 50) {
   const offset = Number(page.query.offset || 0);
   if (all <= limit && !offset) return nothing;
+  if (offset >= all) { // the list has shrunk
+    setTimeout(() => page.go({offset: Math.max(0, Math.ceil(all / limit) - 1) * limit || ''}));
+    return nothing;
+  }
   return html`<div class="pages">
     <button class="do" ?disabled=${!offset} @click=${() => page.go({offset: Math.max(0, offset - limit) || ''})}>Previous</button>
-    <span>${all ? offset + 1 : 0} to ${offset + shown} of ${all.toLocaleString('en')}</span>
+    <span>${offset + 1} to ${offset + shown} of ${all.toLocaleString('en')}</span>
     <button class="do" ?disabled=${offset + shown >= all} @click=${() => page.go({offset: offset + limit})}>Next</button>
   </div>`;
 }

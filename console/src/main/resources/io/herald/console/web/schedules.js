@@ -26,7 +26,7 @@ export function schedules(page, data) {
   return html`${warning}
     <div class="bar">${page.me.may_change ? button('Add schedule', () => edit(topic, data)) : nothing}
       ${value.all.length > ROWS || page.query.filter ? filter(page) : nothing}</div>
-    ${shown.length ? table(page, data, shown) : trouble ? nothing
+    ${shown.length ? table(page, data, shown) : trouble || matching.length ? nothing
       : html`<p class="soft">${text ? `No schedules match “${text}”.` : 'No schedules. A schedule publishes a message to this topic at recurring times.'}</p>`}
     ${pager(page, matching.length, shown.length, ROWS)}`;
 }
@@ -69,7 +69,8 @@ function edit(topic, data, known) {
         nodes.map(node => html`<option value=${node}>${nodeName(node)}</option>`)}</select></label>` : nothing}
       <label>Body<textarea name="body" required .value=${known?.body ?? ''}></textarea></label>`,
     action: 'Save',
-    run: async ({body, ...given}) => {
+    run: async ({body: typed, ...given}) => {
+      const body = typed === known?.body.replace(/\r\n?/g, '\n') ? known.body : typed; // a text area changes line breaks
       const parameters = {topic, name: known?.name, node: known?.node, ...given};
       if (!known && (await read(topic)).all.some(each => each.name === given.name)) throw new Error(`Schedule ${given.name} already exists.`);
       const outcome = await save({...parameters, this_node: parameters.node ? true : undefined}, body);

@@ -50,7 +50,8 @@ function editor(page, names, setting) {
 async function save(page, names, setting, value) {
   if (RETENTION.has(setting.name)) await confirmDeletion(page.answer.topic, setting, value);
   const outcome = await change(names.channel ? 'channel/config' : 'topic/config', {...names, [setting.name]: [value]});
-  return {outcome, text: `${setting.name} was ${value ? 'saved' : 'unset'}.`};
+  const note = setting.name === 'dead-letter-topic' ? ' Earlier dead letters stay in the previous topic; change it back to list or redrive them.' : '';
+  return {outcome, text: `${setting.name} was ${value ? 'saved' : 'unset'}.${note}`};
 }
 
 const SOURCES = {topic: 'from the topic', node: 'node’s default', default: 'default'};

@@ -7,7 +7,7 @@ import {ask, button, form, timeInput} from './forms.js';
 import {needsRead, NSQD_ONLY, amount, call, change, consumers, contentFilter, entry, filterInputs, filterValues, isNsqdOnly, isPartial, linked, messages, missed, nameInput, nodeLink, orderMark, parts, path, pausing, polled, problems, query, requireNew, time, total, totalRate, traits} from './parts.js';
 import {cancelByKey, publish} from './publish.js';
 import {schedules} from './schedules.js';
-import {recreatable, rewindable, undoNote, undoOffers} from './undo.js';
+import {recreatable, rewindable, undoNote, undoOffers, withdrawAll} from './undo.js';
 import {settings} from './settings.js';
 
 const KEPT = 200;
@@ -36,7 +36,7 @@ export function draw(page, data) {
         ${button('Create channel', () => createChannel(name, topic.ordered))}
         ${pause.buttons}
         ${button('Empty', () => empty(page, topic, data), {kind: 'danger'})}
-        ${button('Delete', () => remove(topic), {kind: 'danger'})}</div>` : nothing}
+        ${button('Delete', () => remove(page, topic), {kind: 'danger'})}</div>` : nothing}
     </div>
     ${undoOffers(page, name)}
     <dl class="stats">
@@ -248,9 +248,11 @@ function createChannel(topic, isOrdered) {
     run: async ({channel, from, ...order}) => {
       if (!created.has(channel)) {
         await requireNew({topic, channel});
-        created.set(channel, await change('channel/create', {topic, channel, from}));
+        created.set(channel, {from, outcome: await change('channel/create', {topic, channel, from})});
+      } else if (created.get(channel).from !== from) {
+        throw new Error(`Channel ${channel} was already created with the other start. Keep that, and move it afterward on its Replay tab.`);
       }
-      const outcome = !query(order) ? created.get(channel) : await change('channel/config', {topic, channel, ...order}).catch(failure => {
+      const outcome = !query(order) ? created.get(channel).outcome : await change('channel/config', {topic, channel, ...order}).catch(failure => {
         throw new Error(`Channel ${channel} was created, but its order was not set: ${failure.message}`);
       });
       return {outcome, text: `Channel ${channel} was created.`};
@@ -278,10 +280,14 @@ async function empty(page, topic, data) {
   });
 }
 
-const remove = topic => ask({
+const remove = (page, topic) => ask({
   title: `Delete topic ${topic.topic}`,
   text: `This permanently deletes all its messages (${bytes(topic.stored_bytes)}, with ${amount(topic.waiting + topic.in_flight + topic.deferred, 'unfinished message')}) and its ${plural(topic.channels.length, 'channel')}. This cannot be undone.`,
   action: 'Delete',
   dangerous: topic.topic,
-  run: async () => ({outcome: await change('topic/delete', {topic: topic.topic}), text: `Topic ${topic.topic} was deleted.`, next: 'topics', gone: true})
+  run: async () => {
+    const outcome = await change('topic/delete', {topic: topic.topic});
+    withdrawAll(page, topic.topic);
+    return {outcome, text: `Topic ${topic.topic} was deleted.`, next: 'topics', gone: true};
+  }
 });

@@ -35,6 +35,7 @@ const unseen = (page, list, all) => list.length ? html`
 
 function table(page, data) {
   if (!data.rows.length) {
+    if (data.total) return pager(page, data.total, 0);
     if (data.problems.length) return html`<p class="urgent">Topics may be missing from this list.</p>`;
     if (data.unseen.length) return nothing;
     return html`<p class="soft">${page.query.filter ? `No topics match “${page.query.filter}”.` : 'No topics yet. A topic is created when you first publish to it.'}</p>`;

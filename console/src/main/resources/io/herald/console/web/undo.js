@@ -34,6 +34,7 @@ function store(page, topic, list) {
 }
 
 const offer = (page, topic, added) => store(page, topic, [...offers(page, topic), {...added, at: Date.now()}]);
+export const withdrawAll = (page, topic) => store(page, topic, []);
 const withdraw = (page, topic, {at}) => store(page, topic, offers(page, topic).filter(each => each.at !== at));
 
 /** The first unfinished offset of channels in each partition, as the parameters of a seek. */
@@ -80,19 +81,31 @@ export const undoOffers = (page, topic, channel) => !page.me.may_change ? nothin
     ${button('Undo', () => (each.seeks ? rewind : recreate)(page, topic, each))}
     ${button('Dismiss', () => withdraw(page, topic, each))}</div>`);
 
+/** Leaves a partition alone that has been rewound further since, because moving it forward would discard messages. */
 async function seekAll(topic, seeks, isDryRun) {
   const warnings = new Set();
   let replayed = 0;
+  let isRewound = true;
   for (const seek of seeks) {
-    const outcome = await change('channel/seek', {dry_run: isDryRun, topic, ...seek});
+    const preview = await change('channel/seek', {dry_run: true, topic, ...seek});
+    if (preview.answers[seek.node].partitions.some(({was, offset}) => was < offset)) continue;
+    const outcome = isDryRun ? preview : await change('channel/seek', {topic, ...seek});
+    isRewound = false;
     replayed += outcome.answers[seek.node].replayed;
     warningsOf(outcome).forEach(warning => warnings.add(asSentence(warning)));
   }
-  return {replayed, warnings: [...warnings].join(' ')};
+  return {replayed, isRewound, warnings: [...warnings].join(' ')};
 }
 
 async function rewind(page, topic, offered) {
-  const {replayed, warnings} = await seekAll(topic, offered.seeks, true);
+  const {replayed, isRewound, warnings} = await seekAll(topic, offered.seeks, true).catch(failure => {
+    throw failure.status !== 400 ? failure
+      : new Error(`The discarded messages are not all stored anymore. Use Replay for those that are. (${failure.message})`);
+  });
+  if (isRewound) {
+    withdraw(page, topic, offered);
+    return {text: 'There is nothing to undo, because a replay has already gone further back.'};
+  }
   const channels = new Intl.ListFormat('en').format(new Set(offered.seeks.map(seek => seek.channel)));
   ask({
     title: `Move ${channels} back`,

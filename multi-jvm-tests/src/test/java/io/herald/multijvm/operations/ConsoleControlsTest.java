@@ -237,6 +237,27 @@ class ConsoleControlsTest {
   }
 
   @Test
+  void anUndoNeverMovesAChannelForward() throws Exception {
+    finish("a");
+    post("/pub?topic=" + topic, "b");
+    Page page = open("topics/" + topic + "/ch");
+    button(page, "Empty").click();
+    confirm(page, "ch");
+    button(page, "Undo").waitFor();
+    post("/channel/seek" + channel + "&to=beginning", "");
+
+    button(page, "Undo").click();
+
+    assertThat(page.getByText("There is nothing to undo")).isVisible();
+    awaitWaiting("ch", "a", "b");
+  }
+
+  @Test
+  void aListThatIsOpenedPastItsEndShowsItsLastPage() {
+    assertThat(link(open("topics?offset=500&filter=" + topic), topic)).isVisible();
+  }
+
+  @Test
   void creatingWhatExistsChangesNothing() throws Exception {
     Page page = open("topics");
     button(page, "Create topic").click();
@@ -253,6 +274,14 @@ class ConsoleControlsTest {
     assertThat(setting("order-by").path("value").isNull()).isTrue();
 
     page.getByLabel("Name").fill("new");
+    page.getByLabel("Order by").fill("bogus");
+    submit(page).click();
+    assertThat(page.locator("dialog .error")).containsText("its order was not set");
+    page.getByLabel("Order by").fill("key");
+    page.getByLabel("Start from").selectOption("beginning");
+    submit(page).click();
+    assertThat(page.locator("dialog .error")).containsText("with the other start");
+    page.getByLabel("Start from").selectOption("");
     submit(page).click();
     assertThat(page.getByText("Channel new was created.")).isVisible();
     assertThat(BROKER.http().channelStats(topic, "new").path("order_by").asText()).isEqualTo("key");
@@ -308,6 +337,14 @@ class ConsoleControlsTest {
     page.getByLabel("Cron expression").fill("30 2 1 7 *");
     submit(page).click();
     assertThat(page.getByLabel("Schedules")).containsText("02:30:00 GMT+9");
+
+    post("/topic/schedule?name=yearly&cron=30+2+1+7+*&zone=Asia/Tokyo&topic=" + topic, "x\r\ny");
+    assertThat(page.getByLabel("Schedules")).containsText("x y");
+    button(page, "Edit").click();
+    submit(page).click();
+    assertThat(page.locator("dialog")).hasCount(0);
+    assertThat(get("/topic/schedule?topic=" + topic).findValuesAsText("body"))
+        .containsExactly("x\r\ny");
 
     button(page, "Edit").click();
     page.getByLabel("Body").fill("new report");
