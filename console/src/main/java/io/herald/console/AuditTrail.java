@@ -247,7 +247,8 @@ final class AuditTrail {
       verb = new Verb("call", "called", path + (of.isEmpty() ? "" : " for " + of));
     }
     String details =
-        Stream.concat(Stream.of(entry.query().replace('+', ' ').split("&", -1)), Stream.of(entry.value()))
+        Stream.concat(
+                Stream.of(entry.query().replace('+', ' ').split("&", -1)), Stream.of(entry.value()))
             .filter(detail -> !detail.isEmpty() && !detail.equals("dry_run=false"))
             .map(AuditTrail::decoded)
             .collect(Collectors.joining(", "));

@@ -31,7 +31,11 @@ import java.util.TreeSet;
  * redeliver what it has finished since.
  */
 record MissedMessages(
-    RestoreTarget target, TopicName topic, TopicState backup, MergeProgress progress, CanceledReminders canceled) {
+    RestoreTarget target,
+    TopicName topic,
+    TopicState backup,
+    MergeProgress progress,
+    CanceledReminders canceled) {
 
   /** Serves all channels of the backup in one partition, and returns the number of copies. */
   long copy(int partition) throws NodeException {

@@ -29,7 +29,9 @@ record TopicMerge(RestoreTarget target, TopicName name, TopicState backup, Print
     addChannels(found);
     long copies = 0;
     for (int partition : target.require(name).tails().keySet()) {
-      copies += new MissedMessages(target, name, backup, progress, new CanceledReminders(target, name)).copy(partition);
+      copies +=
+          new MissedMessages(target, name, backup, progress, new CanceledReminders(target, name))
+              .copy(partition);
     }
     if (copies > 0) {
       err.printf(

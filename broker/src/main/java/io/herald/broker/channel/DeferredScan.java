@@ -14,9 +14,9 @@ import java.util.List;
 
 /**
  * Finds the unread deferred messages that were published before the partition started, or that a
- * rewind has returned to, so that a channel can count and list them without a consumer. It reads only segments with a due time in the
- * future. Delivery does not depend on it, so it leaves out what it cannot read. Runs in its {@link
- * Channel}.
+ * rewind has returned to, so that a channel can count and list them without a consumer. It reads
+ * only segments with a due time in the future. Delivery does not depend on it, so it leaves out
+ * what it cannot read. Runs in its {@link Channel}.
  */
 final class DeferredScan {
   private static final int AHEAD_BYTES = 256 * 1024;
@@ -50,7 +50,9 @@ final class DeferredScan {
     start();
   }
 
-  /** Scans the offsets that a seek has made unread; {@code readTo} is the read position before it. */
+  /**
+   * Scans the offsets that a seek has made unread; {@code readTo} is the read position before it.
+   */
   void rewound(long readTo) {
     if (ledger.readOffset() < readTo) {
       OffsetRanges again = OffsetRanges.of(ledger.readOffset(), readTo);

@@ -272,7 +272,9 @@ public final class HistoryReader {
     return forClient(stored, memory.runForClient(() -> scan(stored, visitor)));
   }
 
-  /** Like {@link #scanForClient}, with sequence numbers, and with batches that have only markers. */
+  /**
+   * Like {@link #scanForClient}, with sequence numbers, and with batches that have only markers.
+   */
   CompletionStage<Boolean> scanEvents(
       ReadReply.Stored stored, BiPredicate<Long, MessageBatch> visitor) {
     Source<EventEnvelope, akka.NotUsed> all =

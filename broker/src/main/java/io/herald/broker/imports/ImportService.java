@@ -95,7 +95,11 @@ public final class ImportService {
    * @param listsMarkers whether it can list its cancellations by key
    */
   public record StoreInfo(
-      String siteId, long maxMsgSize, List<Disk> disks, boolean keepsOrigins, boolean listsMarkers) {}
+      String siteId,
+      long maxMsgSize,
+      List<Disk> disks,
+      boolean keepsOrigins,
+      boolean listsMarkers) {}
 
   /** A channel, or without one the topic itself, whose messages go to all of its channels. */
   public record Target(TopicName topic, Optional<ChannelName> channel) {

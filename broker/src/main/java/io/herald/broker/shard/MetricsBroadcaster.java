@@ -36,7 +36,12 @@ public final class MetricsBroadcaster {
    * @param steadyMillis how long the sender's clock has run without a jump
    */
   record NodeSample(
-      String node, MetricsSample step, String address, long sentMillis, long leadMillis, long steadyMillis)
+      String node,
+      MetricsSample step,
+      String address,
+      long sentMillis,
+      long leadMillis,
+      long steadyMillis)
       implements NodeMessage {}
 
   /** Starts exchanging metrics with the reachable nodes {@code others}. Call it only once. */
@@ -47,7 +52,11 @@ public final class MetricsBroadcaster {
         NodeActors.supervised(
             Behaviors.<NodeSample>receiveMessage(
                 sample -> {
-                  skew.recordTimestamp(sample.address(), sample.sentMillis(), sample.leadMillis(), sample.steadyMillis());
+                  skew.recordTimestamp(
+                      sample.address(),
+                      sample.sentMillis(),
+                      sample.leadMillis(),
+                      sample.steadyMillis());
                   history.add(sample.node(), sample.step());
                   return Behaviors.same();
                 })),
@@ -60,7 +69,14 @@ public final class MetricsBroadcaster {
           for (Address node : others.get()) {
             long lead = skew.leadMillis(node.hostPort());
             NodeActors.on(system, node.toString(), NAME)
-                .tell(new NodeSample(history.self(), busiest, self, NodeClock.millis(), lead, NodeClock.steadyMillis()));
+                .tell(
+                    new NodeSample(
+                        history.self(),
+                        busiest,
+                        self,
+                        NodeClock.millis(),
+                        lead,
+                        NodeClock.steadyMillis()));
           }
         });
   }
