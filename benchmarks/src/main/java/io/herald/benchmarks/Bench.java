@@ -121,7 +121,7 @@ public final class Bench implements Callable<Integer> {
       System.out.println("Updated " + Report.PAGE + " and " + Report.CHART);
       return 0;
     }
-    rounds = chosenRounds.orElse(isFeatures ? 2 : 3);
+    rounds = chosenRounds.orElse(isFeatures ? 1 : 3);
     if (rounds < 1) {
       throw new IllegalArgumentException("--rounds must be at least 1");
     }

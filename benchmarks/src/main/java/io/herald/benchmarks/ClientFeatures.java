@@ -102,15 +102,17 @@ final class ClientFeatures {
   }
 
   private static Load consume(ClientSettings settings) {
-    return trial -> {
-      measureConsuming(trial, settings, message -> true);
-      trial.awaitEmpty();
-    };
+    return trial -> measureConsuming(trial, settings, message -> true, trial::awaitEmpty);
   }
 
-  /** {@code handler} returns whether it has ended the message. */
+  /**
+   * Measures until the node has processed the responses.
+   *
+   * @param handler returns whether it has ended the message
+   */
   private static void measureConsuming(
-      Trial trial, ClientSettings settings, Predicate<Message> handler) throws Exception {
+      Trial trial, ClientSettings settings, Predicate<Message> handler, Trial.Work awaitNode)
+      throws Exception {
     trial.fill();
     Receipts receipts = new Receipts(trial.count, false);
     CountDownLatch left = new CountDownLatch((int) trial.count);
@@ -131,6 +133,7 @@ final class ClientFeatures {
           () -> {
             consumer.maxInFlight(Trial.READY);
             Trial.require(left.await(2, TimeUnit.MINUTES), "some messages have not arrived");
+            awaitNode.run();
           });
     }
     receipts.verify();
@@ -138,21 +141,19 @@ final class ClientFeatures {
 
   /** Each message is delivered twice. */
   private static void retry(Trial trial) throws Exception {
-    trial.declare(TcpFeatures.channel("retry-delay", "300ms"));
-    measureConsuming(
-        trial, PLAIN, message -> message.attempts() > 1 || !message.requeue(Duration.ZERO));
-    trial.awaitEmpty();
+    trial.declare(TcpFeatures.channel("retry-delay", "1s"));
+    Predicate<Message> failsOnce =
+        message -> message.attempts() > 1 || !message.requeue(Duration.ZERO);
+    measureConsuming(trial, PLAIN, failsOnce, trial::awaitEmpty);
   }
 
   private static void deadLetter(Trial trial) throws Exception {
-    measureConsuming(
-        trial,
-        PLAIN,
+    Predicate<Message> rejects =
         message -> {
           message.deadLetter("no such customer");
           return true;
-        });
-    trial.awaitDeadLetters();
+        };
+    measureConsuming(trial, PLAIN, rejects, trial::awaitDeadLetters);
   }
 
   private static void read(Trial trial) throws Exception {

@@ -13,7 +13,7 @@ record Feature(String name, String reference, int count, Load load) {
     void run(Trial trial) throws Exception;
   }
 
-  /** A process starts cold every time, so further rounds would not warm it up. */
+  /** A process starts cold every time, so a warm-up is pointless. */
   boolean startsProcesses() {
     return name.startsWith("command-") || name.startsWith("pipe-");
   }

@@ -2,13 +2,14 @@ package io.herald.benchmarks;
 
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
  * {@code herald bench --features}: measures the CPU time per message of every feature, through each
- * of its interfaces and at two sizes. A round runs all cases, so that a case and its reference see
- * a similar machine, and the first round warms up the nodes.
+ * of its interfaces and at two sizes. A round runs all cases, and the best round counts.
  */
 final class FeatureBench {
   private static final int GROWTH = 10;
@@ -20,7 +21,7 @@ final class FeatureBench {
   private final int rounds;
   private final double scale;
   private final FeatureTable table = new FeatureTable();
-  private final List<Feature> failed = new ArrayList<>();
+  private final Set<String> failed = new LinkedHashSet<>();
 
   /** {@code only} has names of cases or their beginnings; empty selects all. */
   FeatureBench(List<String> only, int rounds, double scale) {
@@ -62,35 +63,37 @@ final class FeatureBench {
   private void run(int nodes, Path work) throws Exception {
     try (LocalSite site = new LocalSite(work)) {
       site.startNodes(nodes);
-      for (int round = 1; round <= rounds; round++) {
-        for (Feature feature : features) {
-          if (!failed.contains(feature) && (round == rounds || !feature.startsProcesses())) {
-            measure(site, feature, round);
-          }
-        }
+      for (int round = 0; round < rounds; round++) {
+        features.forEach(feature -> measure(site, feature));
       }
+      features.stream().filter(this::isMeasuredAgain).forEach(feature -> measure(site, feature));
     }
     table.lines().forEach(System.out::println);
     if (!failed.isEmpty()) {
-      List<String> names = failed.stream().map(Feature::name).toList();
-      throw new IllegalStateException(String.join(", ", names) + " failed; see " + work);
+      throw new IllegalStateException(String.join(", ", failed) + " failed; see " + work);
     }
   }
 
-  /** The larger size comes first, so that the smaller one does not pay for the warm-up. */
-  private void measure(LocalSite site, Feature feature, int round) throws InterruptedException {
+  /** The references ran first, and have paid for the warm-up of the code that all cases use. */
+  private boolean isMeasuredAgain(Feature feature) {
+    return !feature.startsProcesses()
+        && features.stream().anyMatch(other -> other.reference().equals(feature.name()));
+  }
+
+  /** The smaller size comes last, so that a warm-up cannot hide growth. */
+  private void measure(LocalSite site, Feature feature) {
     long count = COUNT_STEP * Math.max(1, Math.round(feature.count() * scale / COUNT_STEP));
-    String label = "round " + round + ", " + feature.name();
     try {
+      if (!feature.startsProcesses()) {
+        var unused = Trial.micros(site, feature, count);
+      }
       double large = Trial.micros(site, feature, GROWTH * count);
       double small = Trial.micros(site, feature, count);
       table.add(feature, count, small, large);
-      System.err.printf("%s: %.2f and %.2f µs%n", label, small, large);
-    } catch (InterruptedException stopped) {
-      throw stopped;
+      System.err.printf("%s: %.2f and %.2f µs%n", feature.name(), small, large);
     } catch (Exception failure) {
-      failed.add(feature);
-      System.err.println(label + " failed: " + failure);
+      failed.add(feature.name());
+      System.err.println(feature.name() + " failed: " + failure);
     }
   }
 }
