@@ -21,6 +21,7 @@ import org.apache.hc.client5.http.impl.nio.PoolingAsyncClientConnectionManager;
 import org.apache.hc.client5.http.nio.AsyncConnectionEndpoint;
 import org.apache.hc.client5.http.ssl.DefaultClientTlsStrategy;
 import org.apache.hc.client5.http.ssl.HostnameVerificationPolicy;
+import org.apache.hc.core5.concurrent.ComplexFuture;
 import org.apache.hc.core5.concurrent.DefaultThreadFactory;
 import org.apache.hc.core5.concurrent.FutureCallback;
 import org.apache.hc.core5.http.config.Http1Config;
@@ -79,7 +80,7 @@ public final class WebClient {
    * @param tls the context for https URLs; null selects the JVM's default
    * @param protocols the allowed TLS versions; null selects those of the context
    * @param connectTimeout the limit for each address of a host, and for the TLS handshake
-   * @param executor starts the requests, which blocks while a host name is resolved
+   * @param executor starts the requests and opens connections, which blocks while a host name is resolved
    */
   public WebClient(
       Servers servers,
@@ -87,7 +88,7 @@ public final class WebClient {
       String[] protocols,
       Duration connectTimeout,
       Executor executor) {
-    Pool pool = new Pool(tls, protocols, connectTimeout);
+    Pool pool = new Pool(tls, protocols, connectTimeout, executor);
     CloseableHttpAsyncClient client =
         HttpAsyncClients.custom()
             .setConnectionManager(pool)
@@ -130,12 +131,22 @@ public final class WebClient {
    *     TimeoutException} if the body is
    */
   public CompletableFuture<WebResponse> send(WebRequest request) {
-    return new WebExchange(this, request).start();
+    return new WebExchange(this, request).start(executor);
+  }
+
+  /**
+   * Like {@link #send}, but starts the request on this thread, which saves a thread switch. Not for
+   * event loops, because the first request loads many classes.
+   */
+  public CompletableFuture<WebResponse> sendDirectly(WebRequest request) {
+    return new WebExchange(this, request).start(Runnable::run);
   }
 
   /** Has no limit, because the callers limit their requests. Orders addresses as {@link Dialer}. */
   private static final class Pool extends PoolingAsyncClientConnectionManager {
-    Pool(SSLContext tls, String[] protocols, Duration connectTimeout) {
+    private final Executor executor;
+
+    Pool(SSLContext tls, String[] protocols, Duration connectTimeout, Executor executor) {
       super(
           scheme -> scheme.equals("https") ? strategy(tls, protocols) : null,
           PoolConcurrencyPolicy.STRICT,
@@ -149,6 +160,7 @@ public final class WebClient {
               return Dialer.inOrder(Dialer.addresses(host, port));
             }
           });
+      this.executor = executor;
       setMaxTotal(Integer.MAX_VALUE);
       setDefaultMaxPerRoute(Integer.MAX_VALUE);
       setDefaultConnectionConfig(
@@ -173,7 +185,17 @@ public final class WebClient {
         HttpContext context,
         FutureCallback<AsyncConnectionEndpoint> callback) {
       ConnectionInitiator observed = WebExchange.of(context).observing(sockets);
-      return super.connect(endpoint, observed, timeout, attachment, context, callback);
+      var cancellation = new ComplexFuture<AsyncConnectionEndpoint>(null);
+      executor.execute(
+          () -> {
+            try {
+              cancellation.setDependency(
+                  super.connect(endpoint, observed, timeout, attachment, context, callback));
+            } catch (RuntimeException failure) {
+              callback.failed(failure);
+            }
+          });
+      return cancellation; // the library only cancels it, and gets the result from the callback
     }
   }
 }

@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.TimeoutException;
 import javax.net.ssl.SSLException;
@@ -76,11 +77,11 @@ final class WebExchange implements AsyncResponseConsumer<WebResponse>, Cancellab
     return (WebExchange) context.getAttribute(KEY);
   }
 
-  CompletableFuture<WebResponse> start() {
+  CompletableFuture<WebResponse> start(Executor executor) {
     after(
         request.timeout,
         () -> after(isSent && head == null ? Duration.ZERO : GRACE, () -> fail(timeout())));
-    client.executor.execute(this::execute);
+    executor.execute(this::execute);
     return result;
   }
 

@@ -128,6 +128,22 @@ class WebClientTest {
     assertClosed(connection);
   }
 
+  /** Resolving the host's name may block. */
+  @Test
+  void aDirectRequestConnectsOnTheExecutor() throws Exception {
+    List<Runnable> tasks = new ArrayList<>();
+    var held = new WebClient(WebClient.Servers.NODES, null, null, NEVER, tasks::add);
+    var response = held.sendDirectly(request("/"));
+    assertThat(tasks).hasSize(1);
+
+    tasks.get(0).run();
+
+    Socket connection = accept();
+    readHead(connection);
+    write(connection, "HTTP/1.1 204 No Content\r\n\r\n");
+    assertThat(await(response).status).isEqualTo(204);
+  }
+
   @Test
   void cancelingEndsATlsHandshake() throws Exception {
     var response = client.send(new WebRequest("https://127.0.0.1:" + server.getLocalPort(), NEVER));

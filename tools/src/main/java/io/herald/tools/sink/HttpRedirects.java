@@ -42,7 +42,7 @@ final class HttpRedirects {
   /** Returns the response to the messages, which is the first redirect if none received them. */
   static CompletionStage<WebResponse> send(WebClient client, WebRequest request) {
     return client
-        .send(request)
+        .sendDirectly(request)
         .thenCompose(
             first ->
                 follow(client, request, first, REDIRECTS_MAX)
