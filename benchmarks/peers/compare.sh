@@ -4,7 +4,7 @@
 #   benchmarks/peers/compare.sh benchmarks/results [BROKER...]
 #   ./herald bench --report benchmarks/results
 #
-# BROKER is one or more of the names in $all below; the default is all of them (about 15 minutes).
+# BROKER is one or more of the names in $all below; the default is all of them (about 17 minutes).
 # Needs Linux, a built Herald, and nsqd, nats-server and rabbitmq-server in PATH. Maven
 # downloads Kafka and the client libraries. Everything listens on 127.0.0.1.
 set -eu
@@ -58,9 +58,9 @@ await_port() {
   return 1
 }
 
-bench() { # NAME PID_SUFFIX WARM_UP: measures over the NSQ protocol
+bench() { # NAME PID_SUFFIX WARM_UP [OPTION...]: measures over the NSQ protocol
   $BENCH "$1=127.0.0.1:21150/21151$2" --only="$LOADS" --rounds="$ROUNDS" --seconds="$ROUND_SECONDS" \
-    --warm-up="${WARM_UP:-$3}" --json="$out/$1.json"
+    --warm-up="${WARM_UP:-$3}" --json="$out/$1.json" "${@:4}"
 }
 client_bench() { # NAME CLIENT PORT REPLICAS PID WARM_UP: measures through a Java client
   # Without a higher priority (root only), the JIT compiler starves among 64 clients on two cores.
@@ -171,8 +171,14 @@ measure() {
     rabbitmq) start_rabbitmq 1 && client_bench rabbitmq rabbitmq 21672 1 "$pid" 3 ;;
     nats) start_nats 1 "" && client_bench nats nats 21222 1 "$pid" 3 ;;
     nats-fsync) start_nats 1 "sync_interval: always" && client_bench nats-fsync nats 21222 1 "$pid" 2 ;;
-    herald3) start_herald3 && bench herald3 "" 19 ;;
-    kafka3) start_kafka 3 && client_bench kafka3 kafka 21092 3 0 19 ;;
+    herald3) # the first pass only warms up, so that no load is measured in the first minute
+      start_herald3 && ROUNDS=1 bench herald3 "" 12 --at-leader >/dev/null && rm "$out/herald3.json" &&
+        bench herald3 "" 5 --at-leader
+      ;;
+    kafka3)
+      start_kafka 3 && client_bench kafka3 kafka 21092 3 0 19 &&
+        client_bench kafka3-fsync kafka-fsync 21092 3 0 10
+      ;;
     rabbitmq3) start_rabbitmq 3 && client_bench rabbitmq3 rabbitmq 21672 3 0 3 ;;
     nats3) start_nats 3 "" && client_bench nats3 nats 21222 3 0 3 ;;
     *) echo "unknown broker $broker; choose from: $all" >&2 && false ;;

@@ -62,6 +62,9 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--json")
   private Path json;
 
+  @Option(names = "--at-leader")
+  private boolean isAtLeader;
+
   @Option(names = "--cluster")
   private boolean isCluster;
 
@@ -238,7 +241,7 @@ public final class Bench implements Callable<Integer> {
     for (int round = 0; round < rounds; round++) {
       for (int i = 0; i < targets.size(); i++) {
         long count = seconds > 0 ? messagesIn(seconds, latest.get(i)) : workload.messages(scale);
-        latest.set(i, workload.run(targets.get(i), count));
+        latest.set(i, workload.run(targets.get(i), count, isAtLeader));
         measured.get(i).add(latest.get(i));
       }
     }
@@ -248,12 +251,12 @@ public final class Bench implements Callable<Integer> {
   /** Returns the last warm-up round, whose rate sizes the first round under {@code --seconds}. */
   private Measurement warmUp(Workload workload, Target target) {
     if (seconds <= 0) {
-      return workload.run(target, workload.messages(scale));
+      return workload.run(target, workload.messages(scale), isAtLeader);
     }
     long start = System.nanoTime();
-    Measurement latest = workload.run(target, MESSAGES_MIN);
+    Measurement latest = workload.run(target, MESSAGES_MIN, isAtLeader);
     while ((System.nanoTime() - start) / 1e9 < warmUpSeconds.orElse(WARM_UP_SECONDS)) {
-      latest = workload.run(target, messagesIn(seconds / 2, latest));
+      latest = workload.run(target, messagesIn(seconds / 2, latest), isAtLeader);
     }
     return latest;
   }

@@ -30,7 +30,6 @@ import org.HdrHistogram.Histogram;
 final class Failover {
   private static final int BODY_BYTES = 200;
   private static final int READY = 2500;
-  private static final int TOPICS_TRIED = 50;
   private static final int TURNS = 10;
   private static final Duration LIMIT = Duration.ofSeconds(60);
   private static final Duration BEFORE_SIGNAL = Duration.ofSeconds(2);
@@ -141,20 +140,14 @@ final class Failover {
     Publisher(Target through, Target leader) throws Exception {
       this.through = through;
       this.leader = leader;
-      for (int tried = 0; tried < TOPICS_TRIED; tried++) {
-        String name = "bench-failover-" + System.nanoTime();
-        try (NsqConnection connection = NsqConnection.open(through.tcp())) {
-          connection.pub(
-              name, new byte[BODY_BYTES]); // not SUB: the consumer's node would also list the topic
-        }
-        if (leader.runs(name)) {
-          this.topic = name;
-          return;
-        }
-        through.deleteTopic(name);
-      }
-      throw new IllegalStateException(
-          leader.name() + " is not being assigned topics; try again in a minute");
+      this.topic =
+          leader.newLedTopic(
+              "bench-failover-",
+              name -> { // not with SUB: the consumer's node would also list the topic
+                try (NsqConnection connection = NsqConnection.open(through.tcp())) {
+                  connection.pub(name, new byte[BODY_BYTES]);
+                }
+              });
     }
 
     /** Stops only after an OK, so that the last gap is counted. */

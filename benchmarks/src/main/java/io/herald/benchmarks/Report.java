@@ -97,6 +97,7 @@ final class Report {
     KAFKA("Kafka", Group.NO_FSYNC),
     NATS("NATS JetStream", Group.NO_FSYNC),
     HERALD3("Herald, fsync", Group.REPLICATED),
+    KAFKA3_FSYNC("Kafka, fsync", Group.REPLICATED),
     KAFKA3("Kafka, no fsync", Group.REPLICATED),
     RABBITMQ3("RabbitMQ, fsync", Group.REPLICATED),
     NATS3("NATS, no fsync", Group.REPLICATED);

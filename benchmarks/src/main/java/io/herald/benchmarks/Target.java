@@ -27,6 +27,7 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
   private static final Pattern FORM =
       Pattern.compile("(?:([^=]+)=)?([^:]+):(\\d+)(?:/(\\d+))?(?:@(\\d+))?");
 
+  private static final int TOPICS_TRIED = 50;
   private static final HttpClient HTTP = HttpClient.newHttpClient();
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -108,10 +109,36 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     }
   }
 
+  void createTopic(String topic) throws IOException, InterruptedException {
+    HttpRequest create =
+        request("/topic/create?topic=" + topic).POST(BodyPublishers.noBody()).build();
+    HttpResponse<String> response = HTTP.send(create, BodyHandlers.ofString());
+    if (response.statusCode() != HttpURLConnection.HTTP_OK) {
+      throw new IllegalStateException("cannot create a topic: " + response.body());
+    }
+  }
+
   /** Whether this cluster node leads the topic. */
   boolean runs(String topic) throws IOException, InterruptedException {
     HttpRequest stats = request("/stats?format=json&local=true&topic=" + topic).build();
     return HTTP.send(stats, BodyHandlers.ofString()).body().contains("\"topic_name\"");
+  }
+
+  /** Creates topics until this cluster node leads one, and returns that one's name. */
+  String newLedTopic(String prefix, TopicCreation creation) throws Exception {
+    for (int tried = 0; tried < TOPICS_TRIED; tried++) {
+      String topic = prefix + System.nanoTime();
+      creation.create(topic);
+      if (runs(topic)) {
+        return topic;
+      }
+      deleteTopic(topic);
+    }
+    throw new IllegalStateException(name + " is not being assigned topics; try again in a minute");
+  }
+
+  interface TopicCreation {
+    void create(String topic) throws Exception;
   }
 
   /** The address of the HTTP port; fails if it is unknown. */

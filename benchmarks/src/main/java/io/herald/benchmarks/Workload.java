@@ -51,6 +51,8 @@ enum Workload {
       2_500,
       load -> load.latencyWithNoise(500));
 
+  private static final int LEADER_MOVES_MAX = 3;
+
   private final String description;
   private final long messages;
 
@@ -107,18 +109,29 @@ enum Workload {
   /**
    * Runs one round with {@code count} messages.
    *
+   * @param isAtLeader whether to use a topic that the broker leads in its cluster
    * @throws IllegalStateException if the run failed, for example because a message was lost; names
    *     the load, the broker and the reason
    */
-  Measurement run(Target target, long count) {
-    String topic = "bench-" + word() + "-" + System.nanoTime();
-    LoadGenerator load = new LoadGenerator(target, topic, count);
+  Measurement run(Target target, long count, boolean isAtLeader) {
+    String prefix = "bench-" + word() + "-";
     try {
-      try {
-        return run.on(load);
-      } finally {
-        load.deleteTopics();
+      for (int tried = 0; tried < LEADER_MOVES_MAX; tried++) {
+        String topic =
+            isAtLeader
+                ? target.newLedTopic(prefix, target::createTopic)
+                : prefix + System.nanoTime();
+        LoadGenerator load = new LoadGenerator(target, topic, count);
+        try {
+          Measurement measured = run.on(load);
+          if (!isAtLeader || target.runs(topic)) {
+            return measured;
+          }
+        } finally {
+          load.deleteTopics();
+        }
       }
+      throw new IllegalStateException("the topic's leader keeps moving");
     } catch (Exception e) {
       Throwable cause = e instanceof ExecutionException ? e.getCause() : e;
       String reason =

@@ -80,7 +80,8 @@ public final class WebClient {
    * @param tls the context for https URLs; null selects the JVM's default
    * @param protocols the allowed TLS versions; null selects those of the context
    * @param connectTimeout the limit for each address of a host, and for the TLS handshake
-   * @param executor starts the requests and opens connections, which blocks while a host name is resolved
+   * @param executor starts the requests and opens connections, which blocks while a host name is
+   *     resolved
    */
   public WebClient(
       Servers servers,
