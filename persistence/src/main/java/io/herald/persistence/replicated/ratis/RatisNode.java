@@ -47,6 +47,12 @@ public final class RatisNode implements RaftNode {
   private static final long RETRY_MILLIS = 100;
 
   /**
+   * Linux caches the zeros of one preallocation in large pages, and then walks a whole page for
+   * each small entry and its fsync. With much less, more fsyncs would have to store a file size.
+   */
+  private static final long PREALLOCATED_BYTES_MAX = 256 << 10;
+
+  /**
    * Some threads of Ratis die of an exception when a write to its log fails. This group logs that
    * like any other Ratis warning, instead of printing a stack trace.
    */
@@ -272,7 +278,8 @@ public final class RatisNode implements RaftNode {
     long segment = RaftBudget.segmentBytes(share, heap, settings.keptLogBytes());
     long entry = RaftServerConfigKeys.Log.Appender.bufferByteLimit(properties).getSize();
     RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
-    RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf(segment / 8));
+    RaftServerConfigKeys.Log.setPreallocatedSize(
+        properties, SizeInBytes.valueOf(Math.min(segment / 8, PREALLOCATED_BYTES_MAX)));
     RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 1); // besides the open one
     RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
     RaftServerConfigKeys.Log.setQueueByteLimit(
