@@ -458,7 +458,16 @@ final class ModelReplica implements RaftGroup {
     require(isActive());
     listener.filter().checkCandidate(last);
     return requests
-        .hold(() -> lock.call(() -> vote(candidate, asked, last, isPreVote)))
+        .hold(
+            () ->
+                lock.call(
+                    () -> {
+                      Ballot ballot = vote(candidate, asked, last, isPreVote);
+                      if (isPreVote && isNominatedBy(candidate, asked, last)) {
+                        stand(false, true);
+                      }
+                      return ballot;
+                    }))
         .thenCompose(
             ballot ->
                 node.attempt(
@@ -508,6 +517,20 @@ final class ModelReplica implements RaftGroup {
     heardNanos = isGranted ? host.nanos() : heardNanos;
     return new Ballot(
         isGranted, term, isEmpty, leading != null && leading.hasRemoved(asking, theirs));
+  }
+
+  /** {@code Nomination.inPreVote}. */
+  private boolean isNominatedBy(RaftMember candidate, long asked, LogPosition theirs) {
+    return phase == Phase.RUNNING
+        && leader != null
+        && asked <= term
+        && log.lastEntry().filter(own -> own.term() == term && own.compareTo(theirs) > 0).isPresent()
+        && !configuration().isChanging()
+        && configuration().current().size() == 3
+        && configuration().current().stream()
+            .allMatch(List.of(self, leader, candidate)::contains)
+        && appending == 0
+        && host.nanos() - heardNanos >= timeoutMin;
   }
 
   private boolean hasOtherLeader(RaftMember candidate) throws IOException {

@@ -432,6 +432,32 @@ final class RaftContract implements Closeable {
     until("the port refuses", () -> c.group.followers().stream().anyMatch(Follower::isRefusing));
   }
 
+  /** The pre-votes of b are blocked, so only a nomination can raise its term. */
+  public void aFollowerWithALongerLogStandsInForOneThatTimesOutFirst() throws Exception {
+    startThree(QUICK);
+    c.accepts = request -> !request.hasEntries();
+    write(a, 1);
+    long term = a.raft().term();
+    int sent = c.sent.get();
+    c.maySend = true;
+    until("c asks for pre-votes repeatedly", () -> c.sent.get() > sent + 4);
+    assertThat(b.raft().term()).as("b still hears the leader").isEqualTo(term);
+
+    until(
+        "the pre-vote of c comes before the timeout of b",
+        Duration.ofMinutes(3),
+        () -> {
+          elect(a);
+          write(a, 1);
+          long before = b.raft().term();
+          a.maySend = false;
+          until("b stands", () -> b.raft().leader().isEmpty());
+          until("a steps down", () -> !a.raft().isLeader());
+          return b.raft().term() - before;
+        },
+        raised -> raised > 0);
+  }
+
   public void nodesCallEachOtherWithoutAGroup() throws Exception {
     a = start(create("a"));
     b = create("b");

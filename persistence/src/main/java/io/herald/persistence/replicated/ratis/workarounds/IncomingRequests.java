@@ -92,7 +92,16 @@ public final class IncomingRequests {
   public RequestVoteReplyProto vote(Division own, RequestVoteRequestProto request)
       throws IOException {
     RequestVoteReplyProto vote =
-        runSerialized(own, () -> completedFuture(VoteHandler.answer(own, request)));
+        inOrder(
+            own,
+            () -> {
+              RequestVoteReplyProto reply = VoteHandler.answer(own, request);
+              var nomination = Nomination.inPreVote(own, request);
+              if (nomination.isPresent()) {
+                var unused = RatisInternals.forReplica(own).startLeaderElection(nomination.get());
+              }
+              return reply;
+            });
     if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
       try {
         RaftFiles.syncVote(own.getRaftStorage().getStorageDir().getRoot().toPath());
