@@ -11,6 +11,7 @@ import io.herald.multijvm.raft.ModelReplica.Reply;
 import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.FollowerPacing;
 import io.herald.persistence.replicated.raft.LogPosition;
 import io.herald.persistence.replicated.raft.RaftGroup.Follower;
 import io.herald.persistence.replicated.raft.RaftGroup.NotLeaderException;
@@ -48,6 +49,7 @@ final class ModelLeader {
 
   private final Map<RaftMember, Sender> senders = new LinkedHashMap<>();
   private final Map<Long, CompletableFuture<Done>> proposals = new LinkedHashMap<>();
+  private final FollowerPacing<RaftMember> pacing = new FollowerPacing<>();
   private final List<Read> reads = new ArrayList<>();
   private final CompletableFuture<Long> ready = new CompletableFuture<>();
   private long startIndex = -1;
@@ -462,6 +464,7 @@ final class ModelLeader {
       int bytes = ModelLog.bytes(request.entries());
       owesHeartbeat &= bytes > 0;
       heartbeatNanos = bytes == 0 ? sentNanos : heartbeatNanos;
+      pacing.onSending(member, sentNanos);
       node.then(
           node.attempt(
               () ->
@@ -470,10 +473,26 @@ final class ModelLeader {
           (reply, failure) -> {
             if (failure != null) {
               retry(RETRY_NANOS, bytes == 0 ? this::step : () -> send(request));
+            } else if (reply.outcome() == Outcome.ACCEPTED) {
+              pacing.onStored(member, bytes == 0 ? -1 : reply.next() - 1, bytes, host.nanos());
+              pace(() -> onReply(request, reply, sentNanos));
             } else if (isRunning()) {
               onReply(request, reply, sentNanos);
             }
           });
+    }
+
+    /** {@code PacedAppends}. */
+    void pace(Runnable passOn) {
+      List<RaftMember> voters = new ArrayList<>(replica.configuration().current());
+      boolean isSteady =
+          !replica.configuration().isChanging() && successor == null && voters.remove(replica.self);
+      long pause = pacing.pauseNanos(member, isSteady ? voters : List.of(), host.nanos());
+      if (pause > 0) {
+        host.after(pause, () -> pace(passOn));
+      } else if (isRunning()) {
+        passOn.run();
+      }
     }
 
     void retry(long nanos, Runnable again) {

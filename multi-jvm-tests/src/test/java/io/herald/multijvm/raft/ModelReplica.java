@@ -524,11 +524,12 @@ final class ModelReplica implements RaftGroup {
     return phase == Phase.RUNNING
         && leader != null
         && asked <= term
-        && log.lastEntry().filter(own -> own.term() == term && own.compareTo(theirs) > 0).isPresent()
+        && log.lastEntry()
+            .filter(own -> own.term() == term && own.compareTo(theirs) > 0)
+            .isPresent()
         && !configuration().isChanging()
         && configuration().current().size() == 3
-        && configuration().current().stream()
-            .allMatch(List.of(self, leader, candidate)::contains)
+        && configuration().current().stream().allMatch(List.of(self, leader, candidate)::contains)
         && appending == 0
         && host.nanos() - heardNanos >= timeoutMin;
   }

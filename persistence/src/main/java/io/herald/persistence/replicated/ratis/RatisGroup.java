@@ -216,6 +216,10 @@ final class RatisGroup implements RaftGroup {
 
   @Override
   public boolean transferTo(RaftMember target) throws IOException {
+    return transport.withoutPacing(id, () -> transfer(target));
+  }
+
+  private boolean transfer(RaftMember target) throws IOException {
     if (followers().size() >= configuration().current().size()) { // a new member is catching up
       return RatisInternals.handOver(division, RaftPeers.id(target), Timeouts.RAFT_TRANSFER);
     }

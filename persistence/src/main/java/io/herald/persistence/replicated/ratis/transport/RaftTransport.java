@@ -82,6 +82,7 @@ public final class RaftTransport
   private final PeerCalls.Service service;
   private final Map<RaftGroupMemberId, LogAppender> appenders = new ConcurrentHashMap<>();
   private final Set<LogAppender> sending = ConcurrentHashMap.newKeySet();
+  private final PacedAppends paced = new PacedAppends();
   private final Map<RaftPeerId, Endpoint> nodes = new ConcurrentHashMap<>();
   private final Map<List<?>, CompletableFuture<ReadIndexReplyProto>> nextReads =
       new ConcurrentHashMap<>();
@@ -281,14 +282,23 @@ public final class RaftTransport
     try {
       FilterOwner.filterOf(appender.getServer()).checkSend();
       Endpoint node = node(request.getServerRequest());
-      return AppendEntriesReplyProto.parseFrom(
-          connections.call(node, Kind.ENTRIES, request, Timeouts.RAFT_SLOW_CALL, isAlive));
+      return paced.send(
+          appender,
+          request,
+          () ->
+              AppendEntriesReplyProto.parseFrom(
+                  connections.call(node, Kind.ENTRIES, request, Timeouts.RAFT_SLOW_CALL, isAlive)));
     } catch (IOException e) {
       AppenderCalls.checkJoining(appender);
       throw new IOException(e); // a subclass such as SocketTimeoutException would end the appender
     } finally {
       sending.remove(appender);
     }
+  }
+
+  /** Runs a leadership transfer, which blocks writes until its target has all entries. */
+  public boolean withoutPacing(RaftGroupId group, IoCallable<Boolean> transfer) throws IOException {
+    return paced.without(group, transfer);
   }
 
   /**
