@@ -33,7 +33,6 @@ import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBuffer;
 import io.herald.http.route.QueryParameters;
-import io.herald.protocol.message.Priority;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.io.IOException;
@@ -331,7 +330,7 @@ record StatsView(
         throws IOException {
       write(channel, DROPPED, DEAD_LETTERED, EXPIRED, GAVE_UP, FINISHED, OLDEST);
       json.writeNumberField(Count.BACKLOG_BYTES.field(), topic.backlogBytes(channel));
-      if (channel.partitions(Priority.LOW).findAny().isPresent()) {
+      if (channel.hasOverflow()) {
         json.writeNumberField(Count.OVERFLOW_DEPTH.field(), channel.overflowDepth());
       }
       if (blocked > 0) {

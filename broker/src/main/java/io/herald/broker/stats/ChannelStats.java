@@ -20,7 +20,6 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
 
 /** One channel's entry in /stats. Each of its partitions writes separate counters. */
 public final class ChannelStats extends PartitionedCounts {
@@ -157,11 +156,11 @@ public final class ChannelStats extends PartitionedCounts {
   }
 
   public LatencyWindow.Summary latency() {
-    return LatencyWindow.sum(latencyWindow().toList(), NodeClock.monotonicNanos());
+    return LatencyWindow.sum(latency.map(List::of).orElse(List.of()), NodeClock.monotonicNanos());
   }
 
-  Stream<LatencyWindow> latencyWindow() {
-    return latency.stream();
+  Optional<LatencyWindow> latencyWindow() {
+    return latency;
   }
 
   @Override

@@ -92,8 +92,13 @@ public final class LatencyWindow {
 
   /** The percentiles; none while the window is empty. */
   public Summary read(long nowNanos) {
-    Summary summary = sum(List.of(this), nowNanos);
+    Summary summary = isEmpty(nowNanos) ? Summary.NOTHING_MEASURED : sum(List.of(this), nowNanos);
     return summary.count() == 0 ? Summary.NOTHING_MEASURED : summary;
+  }
+
+  private synchronized boolean isEmpty(long nowNanos) {
+    move(nowNanos);
+    return newer == null && older == null;
   }
 
   /** Merges the latencies of several windows, which must have the same settings. */

@@ -1,5 +1,6 @@
 package io.herald.broker.stats;
 
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.Priority;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -12,7 +13,7 @@ import java.util.stream.IntStream;
  * writes its own counters; readers get the combined values.
  */
 public abstract class PartitionedCounts {
-  private record Part(int index, Counts counts) {}
+  record Part(int index, Counts counts) {}
 
   private static final Comparator<Part> BY_INDEX = Comparator.comparingInt(Part::index);
 
@@ -94,7 +95,17 @@ public abstract class PartitionedCounts {
   }
 
   public final int partitionCount() {
-    return (int) partitions(Priority.NORMAL).count();
+    List<Part> known = parts;
+    return known.size() - (position(known, MessageId.OVERFLOW_PARTITION) >= 0 ? 1 : 0);
+  }
+
+  /** Whether the overflow partition is among those on this node. */
+  public final boolean hasOverflow() {
+    return position(parts, MessageId.OVERFLOW_PARTITION) >= 0;
+  }
+
+  final List<Part> indexedParts() {
+    return parts;
   }
 
   public final List<Counts> parts() {

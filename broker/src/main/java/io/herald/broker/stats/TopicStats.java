@@ -3,6 +3,7 @@ package io.herald.broker.stats;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.NavigableMap;
@@ -52,15 +53,13 @@ public final class TopicStats extends PartitionedCounts {
    * in each partition. 0 for an ephemeral topic.
    */
   public long backlogBytes(ChannelStats channel) {
-    return Math.round(
-        channel
-            .partitions()
-            .mapToDouble(
-                index ->
-                    (double) value(index, Count.STORED_BYTES)
-                        / Math.max(1, value(index, Count.STORED))
-                        * channel.unfinished(index))
-            .sum());
+    double bytes = 0;
+    for (Part part : channel.indexedParts()) {
+      int index = part.index();
+      double average = (double) value(index, Count.STORED_BYTES) / Math.max(1, value(index, Count.STORED));
+      bytes += average * channel.unfinished(index);
+    }
+    return Math.round(bytes);
   }
 
   synchronized void removePartition(int index, Consumer<ChannelName> ifLast) {
@@ -133,9 +132,9 @@ public final class TopicStats extends PartitionedCounts {
   }
 
   public LatencyWindow.Summary latency() {
-    return LatencyWindow.sum(
-        channels.values().stream().flatMap(ChannelStats::latencyWindow).toList(),
-        NodeClock.monotonicNanos());
+    List<LatencyWindow> windows = new ArrayList<>();
+    channels.values().forEach(channel -> channel.latencyWindow().ifPresent(windows::add));
+    return LatencyWindow.sum(windows, NodeClock.monotonicNanos());
   }
 
   public NavigableMap<ChannelName, ChannelStats> channels() {

@@ -8,12 +8,12 @@ import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import io.herald.common.text.Printable;
 import io.herald.common.text.UntrustedJson;
-import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
 import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
@@ -100,9 +100,7 @@ public record EventMessage(Map<String, String> attributes, boolean isStructured,
 
   /** Converts an event in the structured JSON format. */
   public static EventMessage ofStructured(byte[] json) throws Invalid {
-    try (JsonParser parser =
-        JSON.createParser(
-            new InputStreamReader(new ByteArrayInputStream(json), UTF_8.newDecoder()))) {
+    try (JsonParser parser = JSON.createParser(text(json))) {
       if (parser.nextToken() != JsonToken.START_OBJECT) {
         throw new Invalid("body", "must be a JSON object");
       }
@@ -116,6 +114,14 @@ public record EventMessage(Map<String, String> attributes, boolean isStructured,
       throw new Invalid(
           "body", "must be valid JSON in UTF-8, at most " + CloudEvents.DEPTH_MAX + " levels deep");
     }
+  }
+
+  /** Decodes strictly. A decoder is slower, so it only checks text with a replacement character. */
+  private static String text(byte[] json) throws CharacterCodingException {
+    String text = new String(json, UTF_8);
+    return text.indexOf('\ufffd') < 0
+        ? text
+        : UTF_8.newDecoder().decode(ByteBuffer.wrap(json)).toString();
   }
 
   /** The partition key; empty if there is none. A value that is not a valid key is hashed. */
