@@ -69,7 +69,6 @@ import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
-import io.herald.cluster.runtime.RandomName;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
@@ -146,6 +145,7 @@ public final class LocalBroker implements Broker {
   private final ActorRef<TopicsProtocol.Command> topics;
   private final TopicRequests topicRequests;
   private final PolledConsumer.Shared polls;
+  private final ActorRef<Behavior<Object>> pollParent;
   private final Publisher publisher;
   private final Publisher loopPublisher;
   private volatile int storedAtStart; // the number of stored topics
@@ -198,6 +198,7 @@ public final class LocalBroker implements Broker {
     this.topics = NodeActors.start(system, all, "herald-topics", ON_LOOP);
     directory.openedBy(topics);
     this.polls = new PolledConsumer.Shared(settings.broker(), connections, directory, topics);
+    this.pollParent = NodeActors.start(system, PolledConsumer.parent(), "herald-polls", ON_LOOP);
     this.topicRequests =
         new TopicRequests(
             system, topics, Timeouts.BROKER_REQUEST, Timeouts.BROKER_CHANGE, this::unhealthyReason);
@@ -701,8 +702,7 @@ public final class LocalBroker implements Broker {
     CompletableFuture<List<Received>> answer = new CompletableFuture<>();
     TopicStats topic = stats.topics().get(request.topic());
     int partitions = topic == null ? 0 : topic.parts().size();
-    Behavior<Object> consumer = PolledConsumer.create(polls, request, partitions, answer);
-    system.systemActorOf(consumer, RandomName.of("herald-polled-"), ON_LOOP);
+    pollParent.tell(PolledConsumer.create(polls, request, partitions, answer));
     return answer;
   }
 

@@ -54,7 +54,7 @@ import java.util.stream.Collectors;
  * /pub_ext, which is Youzan's name for a /pub with headers; and /message/cancel.
  */
 record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) {
-  private static final String OK = "OK";
+  private static final HttpResponse OK = Responses.text("OK");
   private static final String IDEMPOTENCY_KEY = "idempotency-key";
 
   /** The message size that the reservation for an /mpub assumes, which is a short log line. */
@@ -314,8 +314,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
   private static HttpResponse answer(Published published) {
     HttpResponse ok =
-        Responses.text(OK)
-            .addHeader(
+        OK.addHeader(
                 RawHeader.create("Herald-Message-Id", MessageId.toString(published.firstId())));
     return published.isDuplicate()
         ? ok.addHeader(RawHeader.create("Herald-Duplicate", "true"))
@@ -403,7 +402,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
     if (failure == null) {
       return Optional.ofNullable(intake.first)
           .map(PublishRoutes::answer)
-          .orElseGet(() -> Responses.text(OK));
+          .orElse(OK);
     }
     HttpResponse failed = Responses.error(HttpError.of(failure));
     return intake.published == 0 || intake.isReordered

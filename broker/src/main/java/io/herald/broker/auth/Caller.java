@@ -57,7 +57,12 @@ public record Caller(String name, List<Permission> permissions, boolean isLimite
 
   /** Whether the caller has a role for any topic. */
   public boolean may(Role role) {
-    return permissions.stream().anyMatch(each -> each.has(role));
+    for (Permission each : permissions) {
+      if (each.has(role)) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Whether the caller has a role for this topic; only consuming depends on the channel. */

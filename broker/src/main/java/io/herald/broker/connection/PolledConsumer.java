@@ -2,6 +2,7 @@ package io.herald.broker.connection;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
+import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.PostStop;
 import akka.actor.typed.Signal;
 import akka.actor.typed.javadsl.AbstractOnMessageBehavior;
@@ -335,6 +336,18 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
 
   private boolean isWaitShort() {
     return request.maxWait().compareTo(START_TIME) < 0;
+  }
+
+  /**
+   * Creates the actor that starts the consumers that it is sent. Starting and stopping a top-level
+   * actor would involve another thread.
+   */
+  public static Behavior<Behavior<Object>> parent() {
+    return Behaviors.receive(
+        (context, consumer) -> {
+          context.spawnAnonymous(consumer, DispatcherSelector.sameAsParent());
+          return Behaviors.same();
+        });
   }
 
   /**

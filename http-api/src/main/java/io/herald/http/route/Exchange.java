@@ -321,9 +321,7 @@ public final class Exchange {
   public QueryParameters query() {
     if (query == null) {
       String ofHeader =
-          request
-              .getHeader("herald-topic")
-              .filter(header -> isOtlp())
+          (isOtlp() ? request.getHeader("herald-topic") : Optional.<HttpHeader>empty())
               .map(header -> "&topic=" + URLEncoder.encode(header.value(), StandardCharsets.UTF_8))
               .orElse("");
       query = QueryParameters.parse(request.getUri().rawQueryString().orElse("") + ofHeader);
@@ -772,6 +770,10 @@ public final class Exchange {
 
   /** The peer's address and port; empty if unknown. */
   public String remoteAddress() {
+    Optional<HttpConnection> connection = request.getAttribute(HttpConnection.OF_REQUEST);
+    if (connection.isPresent()) {
+      return connection.get().peerName();
+    }
     return request
         .getAttribute(AttributeKeys.remoteAddress)
         .filter(remote -> remote.getAddress().isPresent())

@@ -4,6 +4,7 @@ import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
+import akka.http.javadsl.model.HttpHeader;
 import akka.http.javadsl.model.HttpProtocols;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
@@ -44,7 +45,6 @@ import java.util.concurrent.Executor;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
-import java.util.stream.StreamSupport;
 import javax.net.ssl.SSLSession;
 import javax.security.auth.x500.X500Principal;
 
@@ -69,10 +69,6 @@ public final class HttpGate {
    * The name does not begin with "Herald-", because a publish rejects unknown headers that do.
    */
   private static final String VOUCHER = "X-Herald-Admin-Token";
-
-  /** The headers, in lower case, that a proxy adds. */
-  private static final Pattern OF_PROXY =
-      Pattern.compile("forwarded|via|x-forwarded-.*|x-envoy-.*|.*-(real|client|connecting)-ip");
 
   private static final Pattern CONSUMING =
       Pattern.compile("/channel/(receive|finish|requeue|touch)");
@@ -200,9 +196,22 @@ public final class HttpGate {
    * HTTP/1.0, which no browser and none of Herald's commands does.
    */
   private static boolean isRelayed(HttpRequest request) {
-    return request.protocol().equals(HttpProtocols.HTTP_1_0)
-        || StreamSupport.stream(request.getHeaders().spliterator(), false)
-            .anyMatch(header -> OF_PROXY.matcher(header.lowercaseName()).matches());
+    for (HttpHeader header : request.getHeaders()) {
+      if (isAddedByProxy(header.lowercaseName())) {
+        return true;
+      }
+    }
+    return request.protocol().equals(HttpProtocols.HTTP_1_0);
+  }
+
+  private static boolean isAddedByProxy(String header) {
+    return header.equals("forwarded")
+        || header.equals("via")
+        || header.startsWith("x-forwarded-")
+        || header.startsWith("x-envoy-")
+        || header.endsWith("-real-ip")
+        || header.endsWith("-client-ip")
+        || header.endsWith("-connecting-ip");
   }
 
   /**

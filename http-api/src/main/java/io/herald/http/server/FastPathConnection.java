@@ -16,7 +16,6 @@ import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
-import io.herald.lookup.tcp.SocketName;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -109,7 +108,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     this.connection = connection;
     this.newBytes = connection.bodyRateMin(); // the first bytes get one second
     this.timeouts = timeouts;
-    this.metadata = PublishMetadata.of(SocketName.of(connection.peer()));
+    this.metadata = PublishMetadata.of(connection.peerName());
     this.run =
         new PublishRun(
             new RequestHead(fastPath.routedPaths(), fastPath.isOpen()),
@@ -508,7 +507,7 @@ final class FastPathConnection extends ChannelInboundHandlerAdapter
     /** Writes any response that has a body and is not streamed. */
     static void write(ByteBuf out, HttpResponse answer, String connectionHeader) {
       HttpEntity.Strict body = (HttpEntity.Strict) answer.entity();
-      StringBuilder text = new StringBuilder("HTTP/1.1 ");
+      StringBuilder text = new StringBuilder(OK_BYTES_MAX).append("HTTP/1.1 ");
       text.append(answer.status().intValue()).append(' ').append(answer.status().reason());
       text.append("\r\n");
       for (HttpHeader header : answer.getHeaders()) {

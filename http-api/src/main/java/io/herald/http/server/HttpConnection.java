@@ -68,6 +68,7 @@ public final class HttpConnection {
 
   private final Channel socket;
   private final InetSocketAddress peer;
+  private final String peerName;
   private final Port port;
   private final Rejections rejections;
   private final int bodyRateMin;
@@ -116,6 +117,7 @@ public final class HttpConnection {
     this.commonOwner = memory.budget().owner();
     this.watch = new RequestWatch(socket, memory);
     this.peer = Listening.peer(socket);
+    this.peerName = SocketName.of(peer);
     socket
         .closeFuture()
         .addListener(
@@ -136,7 +138,7 @@ public final class HttpConnection {
     if (client == null) {
       ClientStats stats =
           new ClientStats(
-              SocketName.of(peer),
+              peerName,
               ClientIdentity.unknown(NetUtil.toAddressString(peer.getAddress())),
               NodeClock.instant().minus(age()));
       SslHandler tls = socket.pipeline().get(SslHandler.class);
@@ -277,6 +279,11 @@ public final class HttpConnection {
     return peer;
   }
 
+  /** The client's address and port. */
+  public String peerName() {
+    return peerName;
+  }
+
   /** Sets the action that closes the connection gracefully, replacing any earlier one. */
   synchronized void stoppedBy(Runnable action) {
     stopping = action;
@@ -386,7 +393,7 @@ public final class HttpConnection {
             case CONNECTION_LIMIT -> "was idle while all connections were in use";
             default -> "had a large request or response while this node was low on memory";
           };
-      rejections.record(port, reason, "", SocketName.of(peer), why);
+      rejections.record(port, reason, "", peerName, why);
       abort();
     }
   }
@@ -394,7 +401,7 @@ public final class HttpConnection {
   /** Closes a connection that has not authenticated, to make room for another. */
   void giveWay(Reason reason) {
     String why = "closed to make room, because it had not authenticated";
-    rejections.record(port, reason, "", SocketName.of(peer), why);
+    rejections.record(port, reason, "", peerName, why);
     if (reason == Reason.MEMORY) {
       socket.attr(ConnectionLimit.RECLAIMED).set(true);
     }
@@ -404,7 +411,7 @@ public final class HttpConnection {
   /** Records a failed TLS handshake, which closes the connection automatically. */
   void handshakeFailed(Throwable failure) {
     rejections.record(
-        port, Reason.TLS_HANDSHAKE, "", SocketName.of(peer), HandshakeFailure.describe(failure));
+        port, Reason.TLS_HANDSHAKE, "", peerName, HandshakeFailure.describe(failure));
   }
 
   /** Records a rejected request. The topic and the user agent may be empty. */
@@ -426,7 +433,7 @@ public final class HttpConnection {
           case 504 -> Reason.OUTCOME_UNKNOWN;
           default -> Reason.INVALID;
         };
-    String client = SocketName.of(peer) + (agent.isEmpty() ? "" : " (" + agent + ")");
+    String client = peerName + (agent.isEmpty() ? "" : " (" + agent + ")");
     rejections.record(port, reason, topic, client, request + ": " + error.getMessage());
   }
 

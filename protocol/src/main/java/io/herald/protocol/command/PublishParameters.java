@@ -255,7 +255,8 @@ public final class PublishParameters {
    */
   public void check(boolean hasDelay, long nowMillis, long deferMillisMax) throws Invalid {
     checkCombination(hasDelay, false);
-    Optional<String> problem = options().atProblem(nowMillis, deferMillisMax);
+    Optional<String> problem = // options() would hash the deduplication key
+        atMillis == 0 ? Optional.empty() : options().atProblem(nowMillis, deferMillisMax);
     if (problem.isPresent()) {
       throw new Invalid(ErrorCode.E_BAD_OPTION, AT, problem.get());
     }
