@@ -183,9 +183,7 @@ public final class LocalBroker implements Broker {
             store.disk(),
             store.replication().map(RaftGroups::peerDisks).orElse(PeerDisks.NONE),
             settings.store().minFreeSpace());
-    store.replication().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
-    store.replication().ifPresent(groups -> stats.disk().slowness(groups::isDiskSlow));
-    stats.busyTimes(this::busyTimes);
+    addStatsSources();
     shared = topicContext(inEffect, listener, knownChannels);
     startDiskKeeper();
     this.shards = new Shards(system, shared, store.leadership(), store.trouble());
@@ -210,6 +208,12 @@ public final class LocalBroker implements Broker {
     if (shared.archive().isConfigured() || store.replication().isPresent()) {
       sweepLater(new Tombstones(shared.archive(), store.purge()));
     }
+  }
+
+  private void addStatsSources() {
+    store.replication().map(RaftGroups::peerDisks).ifPresent(stats.disk()::replicatedTo);
+    store.replication().ifPresent(groups -> stats.disk().slowness(groups::isDiskSlow));
+    stats.busyTimes(this::busyTimes);
   }
 
   private LoadMeter loadMeter() {

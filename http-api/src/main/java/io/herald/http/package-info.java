@@ -9,12 +9,11 @@
  *     └─ per connection: HttpsStart ─► SocketStage ─► RequestFraming ─► Akka HTTP ─► ConnectionGuard
  * </pre>
  *
- * <p>A connection that only publishes is served by {@link
- * io.herald.http.server.FastPathConnection}, which bypasses all of this and passes its messages
- * straight to the broker. Any other publish takes the full path: {@link
- * io.herald.http.PublishRoutes} waits for memory in {@link io.herald.cluster.runtime.ClientMemory},
- * splits the body into messages as it arrives, and passes them to {@link
- * io.herald.broker.Broker#publish}.
+ * <p>A connection that only publishes or consumes is served by {@link
+ * io.herald.http.server.FastPathConnection}, which bypasses Akka HTTP and passes simple publishes
+ * straight to the broker. For any other publish, {@link io.herald.http.PublishRoutes} waits for
+ * memory in {@link io.herald.cluster.runtime.ClientMemory}, splits the body into messages as it
+ * arrives, and passes them to {@link io.herald.broker.Broker#publish}.
  *
  * <p>Callers are checked first, even before the path: each route declares its {@link
  * io.herald.http.route.Access}, and {@link io.herald.http.route.HttpGate} compares it with the
@@ -24,10 +23,10 @@
  * <p>Query parameters are checked next, against the {@link io.herald.http.route.ApiDescription},
  * which is also served as OpenAPI.
  *
- * <p>Sockets have dedicated event loops ({@link io.herald.http.server.HttpServer}). Everything else
- * runs on {@code herald.http-dispatcher}. Nothing may run on the default dispatcher, which is the
- * broker's event loop, so stages returned by the broker are continued with {@code ...Async(...,
- * executor)}.
+ * <p>Sockets have dedicated event loops ({@link io.herald.http.server.HttpServer}), which also run
+ * the quick steps of the fast path's requests. Everything else runs on {@code
+ * herald.http-dispatcher}. Nothing may run on the default dispatcher, which is the broker's event
+ * loop, so stages returned by the broker are continued with {@code ...Async(..., executor)}.
  *
  * <p>docs/differences-from-nsqd.md lists where the responses differ from nsqd's.
  */

@@ -54,7 +54,7 @@ final class IdlePolls {
 
   /**
    * Removes the subscription that a new request replaces: that of its own connection or, because
-   * scripts connect anew for each request, one whose connection is closed.
+   * scripts reconnect for each request, one whose connection is closed.
    */
   synchronized Optional<Idle> take(Group group, String address) {
     Map<String, Idle> byAddress = groups.getOrDefault(group, Map.of());

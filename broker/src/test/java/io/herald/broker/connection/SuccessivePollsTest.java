@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The requests of HTTP consumers, while time stands still. The test acts as the partitions. */
+/** The requests of HTTP consumers, with a stopped clock. The test acts as the partitions. */
 class SuccessivePollsTest {
   private static final TopicName TOPIC = new TopicName("t");
 

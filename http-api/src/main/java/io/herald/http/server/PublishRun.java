@@ -90,10 +90,7 @@ final class PublishRun {
 
   /** Adds the next request to the run. False if it is incomplete or cannot be part of this run. */
   private boolean take() {
-    byte[] bytes = HEAD.get();
-    int length = Math.min(bytes.length, unread.writerIndex() - taken);
-    unread.getBytes(taken, bytes, 0, length);
-    RequestHead.Outcome outcome = head.read(bytes, length);
+    RequestHead.Outcome outcome = readHead();
     if (outcome != RequestHead.Outcome.PUBLISH) {
       needsFallback = outcome == RequestHead.Outcome.FALLBACK;
       if (outcome == RequestHead.Outcome.ROUTED && requests == 0) {
@@ -129,6 +126,13 @@ final class PublishRun {
     firsts[requests++] = before;
     taken = bodyTo;
     return true;
+  }
+
+  private RequestHead.Outcome readHead() {
+    byte[] bytes = HEAD.get();
+    int length = Math.min(bytes.length, unread.writerIndex() - taken);
+    unread.getBytes(taken, bytes, 0, length);
+    return head.read(bytes, length);
   }
 
   private void findRouted() {
