@@ -242,7 +242,6 @@ record ConsumeRoutes(Broker broker) {
             wait,
             query.duration("timeout", SHORTEST, Duration.ofDays(365)),
             client(exchange),
-            exchange.hasNoConnection(),
             responded);
     HttpClientStats connection = exchange.client(broker.stats());
     connection.consumes(topic, channel);

@@ -315,7 +315,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
   private static HttpResponse answer(Published published) {
     HttpResponse ok =
         OK.addHeader(
-                RawHeader.create("Herald-Message-Id", MessageId.toString(published.firstId())));
+            RawHeader.create("Herald-Message-Id", MessageId.toString(published.firstId())));
     return published.isDuplicate()
         ? ok.addHeader(RawHeader.create("Herald-Duplicate", "true"))
         : ok;
@@ -400,9 +400,7 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
    */
   private static HttpResponse answer(MessageIntake intake, Throwable failure) {
     if (failure == null) {
-      return Optional.ofNullable(intake.first)
-          .map(PublishRoutes::answer)
-          .orElse(OK);
+      return Optional.ofNullable(intake.first).map(PublishRoutes::answer).orElse(OK);
     }
     HttpResponse failed = Responses.error(HttpError.of(failure));
     return intake.published == 0 || intake.isReordered

@@ -26,7 +26,7 @@ import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.ConnectionMemory.Part;
-import io.herald.broker.connection.IdlePolls.Idle;
+import io.herald.broker.connection.Pollers.Idle;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Settlement;
@@ -52,7 +52,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
 
 /**
  * Fetches messages from a channel for a connectionless client such as {@code curl}. The channel
@@ -62,7 +61,7 @@ import java.util.function.BooleanSupplier;
  * RECEIVING  waits for the first messages, or until the request times out
  * CLOSING    waits for the messages that the channels have already sent, then replies
  * SETTLING   waits until every message is finished, requeued or timed out, and then briefly for
- *            the client's next request; see {@link IdlePolls}
+ *            the client's next request; see {@link Pollers}
  * </pre>
  *
  * <p>The reply therefore contains every in-flight message. The client can settle the messages
@@ -106,7 +105,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     private final Connections connections;
     private final TopicDirectory directory;
     private final ActorRef<TopicsProtocol.Command> topics;
-    final IdlePolls idle = new IdlePolls();
+    final Pollers pollers = new Pollers();
 
     public Shared(
         BrokerSettings settings,
@@ -126,7 +125,6 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
    * @param max the maximum number of messages, at least 1
    * @param maxWait how long to wait for the first message
    * @param messageTimeout when unfinished messages are redelivered; empty = the channel's setting
-   * @param isDisconnected whether the request's connection has been closed; must be thread-safe
    * @param responded completes when the response is built or has failed. Only then are the messages
    *     reported as written to the client, so channels cannot send faster than responses are
    *     encoded
@@ -138,7 +136,6 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
       Duration maxWait,
       Optional<Duration> messageTimeout,
       ClientStats client,
-      BooleanSupplier isDisconnected,
       CompletionStage<?> responded) {}
 
   /**
@@ -220,6 +217,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   private final Shared node;
   private final ClientMemory memory;
   private final ReceiveRequest request;
+  private final Pollers.Poller poller;
   private CompletableFuture<List<Received>> answer;
   private final long id;
   private final long timeoutMillis; // the client's or the node's, before the channel's settings
@@ -235,7 +233,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   private boolean isGathering; // whether GATHER_TIME has begun
   private boolean expectsSuccessor; // whether to stay subscribed once all messages are settled
   private Optional<Idle> predecessor; // empty once it has been told to stop
-  private Optional<Idle> idle = Optional.empty(); // this consumer's entry in IdlePolls
+  private boolean isIdle;
   private int rejoining; // partitions that may yet accept a subscription made by rejoin()
   private Phase phase = Phase.RECEIVING;
 
@@ -258,7 +256,8 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     this.answer = answer;
     this.id = Connections.nextSecretId();
     this.timeoutMillis = request.messageTimeout().orElse(node.settings.msgTimeout()).toMillis();
-    this.predecessor = node.idle.take(group(), request.client().remoteAddress());
+    this.poller = node.pollers.begin(request.topic(), request.channel(), request.client());
+    this.predecessor = poller.replaceIdle(Optional.empty());
     start();
   }
 
@@ -287,10 +286,6 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     timers.startSingleTimer(Timer.TOO_LATE, isWaitShort() ? START_TIME : request.maxWait());
   }
 
-  private IdlePolls.Group group() {
-    return new IdlePolls.Group(request.topic(), request.channel(), request.client().identity());
-  }
-
   /** Subscribes, and creates the topic and the channel if necessary. */
   private void subscribe() {
     node.topics.tell(
@@ -316,7 +311,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     return new Subscriber(
         id,
         getContext().getSelf().narrow(),
-        request.client(),
+        poller.newStats(),
         timeoutMillis,
         Headers.Layout.WITH_KEY,
         HeaderFilter.NONE,
@@ -331,7 +326,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   }
 
   private static void stop(Idle other) {
-    other.consumer().tell(Drain.INSTANCE);
+    other.subscription().tell(Drain.INSTANCE);
   }
 
   private boolean isWaitShort() {
@@ -398,7 +393,10 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     // Unsubscribe as "interrupted", so that in-flight messages do not count as failed.
     links.values().forEach(link -> link.channel.tell(new ChannelProtocol.Unsubscribe(id, true)));
     node.connections.remove(id);
-    idle.ifPresent(node.idle::remove);
+    if (phase != Phase.SETTLING) {
+      poller.responded();
+    }
+    poller.unsubscribed(getContext().getSelf().narrow());
     stopPredecessor();
     count(0);
     unforeseen.release();
@@ -429,7 +427,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
       return fail(failed.reason());
     } else if (message == Timer.TOO_LATE && phase == Phase.RECEIVING && links.isEmpty()) {
       return fail("the topic has not responded in time, so the channel may not exist yet");
-    } else if (message == Timer.CHECK && idle.isPresent()) {
+    } else if (message == Timer.CHECK && isIdle) {
       return Behaviors.stopped();
     } else if (message instanceof Timer timer) {
       onTimer(timer);
@@ -631,6 +629,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
 
   private void reply() {
     phase = Phase.SETTLING;
+    poller.responded();
     expectsSuccessor = !messages.isEmpty();
     stopPredecessor();
     timers.cancel(Timer.TOO_LATE);
@@ -646,11 +645,10 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     if (!expectsSuccessor || links.isEmpty()) {
       return Behaviors.stopped();
     }
-    if (idle.isEmpty()) {
-      String address = request.client().remoteAddress();
-      ActorRef<ConnectionMessage> self = getContext().getSelf().narrow();
-      idle = Optional.of(new Idle(group(), address, request.isDisconnected(), links.size(), self));
-      node.idle.add(idle.get()).ifPresent(PolledConsumer::stop);
+    if (!isIdle) {
+      isIdle = true;
+      Idle self = new Idle(links.size(), getContext().getSelf().narrow());
+      poller.replaceIdle(Optional.of(self)).ifPresent(PolledConsumer::stop);
     }
     return this;
   }

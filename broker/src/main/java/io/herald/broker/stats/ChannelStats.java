@@ -51,7 +51,9 @@ public final class ChannelStats extends PartitionedCounts {
     /** What the requests of one HTTP consumer have in common. */
     String pollerName() {
       ClientIdentity identity = stats.identity();
-      return identity.clientId() + " " + stats.remoteAddress() + " " + identity.userAgent();
+      String since = Long.toString(stats.connectedAt().toEpochMilli());
+      return String.join(
+          " ", identity.clientId(), stats.remoteAddress(), since, identity.userAgent());
     }
 
     Client with(int partition) {
@@ -189,7 +191,7 @@ public final class ChannelStats extends PartitionedCounts {
 
   /**
    * The consumers by an ID of 48 bits that is the same on all nodes. Each request of an HTTP
-   * consumer subscribes separately, so those from the same connection are one consumer.
+   * consumer subscribes separately, with the address and the time of its first request.
    */
   public Map<Long, ClientStats> clientsById() {
     Map<Long, ClientStats> byId = new LinkedHashMap<>();

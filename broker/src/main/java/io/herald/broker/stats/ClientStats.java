@@ -89,6 +89,13 @@ public final class ClientStats extends PartitionedCounts {
     transport = newTransport;
   }
 
+  /** The entry for another request of the same HTTP consumer. */
+  public ClientStats withoutCounts() {
+    ClientStats next = new ClientStats(remoteAddress, identity, connectedAt);
+    next.phase = phase;
+    return next;
+  }
+
   /** A snapshot of two requests of one HTTP consumer, with the address of the earlier one. */
   ClientStats plus(ClientStats other) {
     ClientStats first = other.connectedAt.isBefore(connectedAt) ? other : this;

@@ -56,7 +56,8 @@ public final class TopicStats extends PartitionedCounts {
     double bytes = 0;
     for (Part part : channel.indexedParts()) {
       int index = part.index();
-      double average = (double) value(index, Count.STORED_BYTES) / Math.max(1, value(index, Count.STORED));
+      double average =
+          (double) value(index, Count.STORED_BYTES) / Math.max(1, value(index, Count.STORED));
       bytes += average * channel.unfinished(index);
     }
     return Math.round(bytes);

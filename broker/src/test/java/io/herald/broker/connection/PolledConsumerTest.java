@@ -59,7 +59,6 @@ class PolledConsumerTest {
             maxWait,
             Optional.empty(),
             client,
-            () -> false,
             responded);
     var node =
         new PolledConsumer.Shared(

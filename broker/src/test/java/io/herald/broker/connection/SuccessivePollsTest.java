@@ -33,6 +33,7 @@ import io.herald.testkit.Await;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -68,7 +69,7 @@ class SuccessivePollsTest {
     final AtomicInteger replies = new AtomicInteger();
     final ActorRef<Object> consumer;
 
-    Poll(String address, boolean disconnects) {
+    Poll(String address) {
       var request =
           new ReceiveRequest(
               TOPIC,
@@ -77,7 +78,6 @@ class SuccessivePollsTest {
               Duration.ofSeconds(20),
               Optional.empty(),
               new ClientStats(address, ClientIdentity.unknown("host"), Instant.EPOCH),
-              () -> disconnects,
               CompletableFuture.completedFuture(null));
       consumer = kit.spawn(PolledConsumer.create(node, request, 1, answer));
     }
@@ -127,13 +127,13 @@ class SuccessivePollsTest {
   }
 
   /** A request that has received one message, which has then been finished. */
-  private Poll settled(String address, boolean disconnects) throws Exception {
-    Poll poll = new Poll(address, disconnects);
+  private Poll settled(String address) throws Exception {
+    Poll poll = new Poll(address);
     topics.expectMessageClass(TopicsProtocol.Subscribe.class, TIMEOUT);
     poll.join(0, 1);
     assertThat(poll.messages()).hasSize(1);
     poll.consumer.tell(new ReadySet(0, 0, false));
-    Await.until("it is idle", () -> !node.idle.isEmpty());
+    Await.until("it is idle", () -> node.pollers.idleCount() == 1);
     return poll;
   }
 
@@ -141,7 +141,7 @@ class SuccessivePollsTest {
   @ValueSource(ints = {1, 3, 16})
   void aResponseDoesNotWaitForPartitionsWithoutMessages(int partitions) throws Exception {
     open(partitions);
-    Poll poll = new Poll("host:1", false);
+    Poll poll = new Poll("host:1");
     for (int index = 0; index < partitions; index++) {
       poll.join(index, index == partitions - 1 ? 1 : 0);
     }
@@ -151,7 +151,7 @@ class SuccessivePollsTest {
   @Test
   void aResponseWaitsForAPartitionThatHasNotYetReplied() throws Exception {
     open(2);
-    Poll poll = new Poll("host:1", false);
+    Poll poll = new Poll("host:1");
     poll.join(0, 1);
     Await.until("the first partition has replied", () -> poll.replies.get() > 0);
     poll.join(1, 7);
@@ -161,8 +161,8 @@ class SuccessivePollsTest {
   @Test
   void theNextRequestReplacesTheSubscriptionWithoutCreatingTheChannel() throws Exception {
     open(1);
-    Poll first = settled("host:1", false);
-    Poll next = new Poll("host:1", false);
+    Poll first = settled("host:1");
+    Poll next = new Poll("host:1");
     topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     next.join(0, 1);
     topics.expectTerminated(first.consumer, TIMEOUT);
@@ -171,21 +171,44 @@ class SuccessivePollsTest {
         .isNotEqualTo(first.messages().get(0).consumer());
   }
 
-  @ParameterizedTest
-  @ValueSource(booleans = {true, false})
-  void anotherConnectionReplacesOnlyTheSubscriptionOfAClosedOne(boolean isClosed) throws Exception {
+  /** The address under which statistics list the consumer of the latest request. */
+  private String listedAs() {
+    var subscribe = topics.expectMessageClass(TopicsProtocol.Subscribe.class, TIMEOUT);
+    return subscribe.consumer().stats().remoteAddress();
+  }
+
+  @Test
+  void consecutiveRequestsOnNewConnectionsAreOneConsumer() throws Exception {
     open(1);
-    settled("host:1", isClosed);
-    var unused = new Poll("host:2", false);
-    assertThat(topics.receiveMessage(TIMEOUT))
-        .isInstanceOf(isClosed ? TopicsProtocol.Resubscribe.class : TopicsProtocol.Subscribe.class);
+    for (int port = 1; port <= 3; port++) {
+      Poll poll = new Poll("host:" + port);
+      assertThat(listedAs()).isEqualTo("host:1");
+      poll.join(0, 1);
+      assertThat(poll.messages()).hasSize(1);
+    }
+  }
+
+  @Test
+  void concurrentRequestsAreSeparateConsumersThatKeepTheirConnections() throws Exception {
+    open(1);
+    List<Poll> polls = new ArrayList<>();
+    for (int port = 1; port <= 3; port++) {
+      polls.add(new Poll("host:" + port));
+      assertThat(listedAs()).isEqualTo("host:" + port);
+    }
+    for (Poll poll : polls) {
+      poll.join(0, 1);
+      assertThat(poll.messages()).hasSize(1);
+    }
+    var unused = new Poll("host:2");
+    assertThat(listedAs()).isEqualTo("host:2");
   }
 
   @Test
   void aChannelThatWasDeletedBetweenRequestsIsCreatedAgain() throws Exception {
     open(1);
-    settled("host:1", false);
-    Poll next = new Poll("host:1", false);
+    settled("host:1");
+    Poll next = new Poll("host:1");
     topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     next.consumer.tell(new SubscribeFailed(0, "to deleted topic/channel", true));
     topics.expectMessageClass(TopicsProtocol.Subscribe.class, TIMEOUT);
@@ -196,9 +219,9 @@ class SuccessivePollsTest {
   @Test
   void aSubscriptionEndsIfNoRequestFollows() throws Exception {
     open(1);
-    Poll only = settled("host:1", false);
+    Poll only = settled("host:1");
     ManualTime.get(kit.system()).timePasses(Duration.ofSeconds(5));
     topics.expectTerminated(only.consumer, TIMEOUT);
-    Await.until("it is forgotten", () -> node.idle.isEmpty());
+    Await.until("it is forgotten", () -> node.pollers.idleCount() == 0);
   }
 }

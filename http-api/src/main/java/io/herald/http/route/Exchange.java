@@ -53,7 +53,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
@@ -760,12 +759,6 @@ public final class Exchange {
         .getAttribute(HttpConnection.OF_REQUEST)
         .filter(HttpConnection::isClosed)
         .isPresent();
-  }
-
-  /** Tells whether the connection is closed, or there is none. Does not retain the request. */
-  public BooleanSupplier hasNoConnection() {
-    Optional<HttpConnection> connection = request.getAttribute(HttpConnection.OF_REQUEST);
-    return () -> connection.map(HttpConnection::isClosed).orElse(true);
   }
 
   /** The peer's address and port; empty if unknown. */

@@ -410,8 +410,7 @@ public final class HttpConnection {
 
   /** Records a failed TLS handshake, which closes the connection automatically. */
   void handshakeFailed(Throwable failure) {
-    rejections.record(
-        port, Reason.TLS_HANDSHAKE, "", peerName, HandshakeFailure.describe(failure));
+    rejections.record(port, Reason.TLS_HANDSHAKE, "", peerName, HandshakeFailure.describe(failure));
   }
 
   /** Records a rejected request. The topic and the user agent may be empty. */

@@ -3,7 +3,6 @@ package io.herald.multijvm.suite;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.testkit.Await;
 import java.net.URI;
@@ -11,11 +10,13 @@ import java.net.http.HttpClient;
 import java.net.http.HttpClient.Version;
 import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
@@ -86,34 +87,36 @@ abstract class HttpConsumeScenario extends ClientScenario {
   }
 
   @Test
-  void eachConnectionIsOneConsumer() throws Exception {
-    String query = "?channel=c&topic=" + topic;
-    post("/mpub?topic=" + topic, "x\n".repeat(32));
-    List<HttpClient> workers =
-        Stream.generate(() -> HttpClient.newBuilder().version(Version.HTTP_1_1).build())
-            .limit(8)
-            .toList();
-    for (int round = 0; round < 4; round++) {
-      for (HttpClient worker : workers) {
-        String received = post(worker, "/channel/receive" + query + "&max=1");
-        String receipt = new ObjectMapper().readTree(received).at("/messages/0/receipt").asText();
-        if (round < 2) {
-          assertThat(post(worker, "/channel/finish" + query + "&receipt=" + receipt))
-              .contains("\"done\":1");
-        }
-      }
+  void eachWorkerIsOneConsumer() throws Exception {
+    post("/mpub?topic=" + topic, "a\nb\nc");
+    for (int n = 0; n < 3; n++) {
+      assertThat(receiveOnNewConnection().get().statusCode()).isEqualTo(200);
     }
-    JsonNode channel = broker.http().topicStats(topic).at("/channels/0");
-    assertThat(channel.path("client_count").asInt()).isEqualTo(8);
-    assertThat(channel.path("clients").findValuesAsText("in_flight_count"))
-        .hasSize(8)
-        .containsOnly("2");
+    assertThat(channel().path("clients").findValuesAsText("in_flight_count")).containsExactly("3");
+
+    var waiting = Stream.generate(this::receiveOnNewConnection).limit(8).toList();
+    Await.until("eight wait", () -> channel().path("client_count").asInt(), count -> count == 8);
+    post("/mpub?topic=" + topic, "x\n".repeat(100));
+    for (var response : waiting) {
+      assertThat(response.get().statusCode()).isEqualTo(200);
+    }
+    assertThat(receiveOnNewConnection().get().statusCode()).isEqualTo(200);
+    assertThat(channel().path("client_count").asInt()).isEqualTo(8);
   }
 
-  private String post(HttpClient worker, String path) throws Exception {
-    URI uri = URI.create("http://127.0.0.1:" + broker.process().http().getPort() + path);
-    HttpRequest request = HttpRequest.newBuilder(uri).POST(BodyPublishers.noBody()).build();
-    return worker.send(request, BodyHandlers.ofString()).body();
+  private JsonNode channel() throws Exception {
+    return broker.http().topicStats(topic).at("/channels/0");
+  }
+
+  private CompletableFuture<HttpResponse<Void>> receiveOnNewConnection() {
+    String target = "/channel/receive?channel=c&max=1&wait=50s&topic=" + topic;
+    URI uri = URI.create("http://127.0.0.1:" + broker.process().http().getPort() + target);
+    return HttpClient.newBuilder()
+        .version(Version.HTTP_1_1)
+        .build()
+        .sendAsync(
+            HttpRequest.newBuilder(uri).POST(BodyPublishers.noBody()).build(),
+            BodyHandlers.discarding());
   }
 
   @Test
