@@ -391,6 +391,11 @@ public final class PartitionWorld implements AutoCloseable {
     ((FailingOnce) shared.eventWriter().orElseThrow()).isLosing.set(true);
   }
 
+  /** How many batches the partition has allowed the store to compress. */
+  int compressibleWrites() {
+    return ((FailingOnce) shared.eventWriter().orElseThrow()).compressible.get();
+  }
+
   /** Delays the deletion of logs until this completes. */
   public void purgeAfter(CompletableFuture<Done> start) {
     purgesFrom = start;
@@ -568,10 +573,17 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** A store with injectable disk failures. */
-  private record FailingOnce(EventWriter store, AtomicBoolean isFailing, AtomicBoolean isLosing)
+  private record FailingOnce(EventWriter store, AtomicBoolean isFailing, AtomicBoolean isLosing, AtomicInteger compressible)
       implements EventWriter {
     FailingOnce(EventWriter store) {
-      this(store, new AtomicBoolean(), new AtomicBoolean());
+      this(store, new AtomicBoolean(), new AtomicBoolean(), new AtomicInteger());
+    }
+
+    @Override
+    public CompletableFuture<Done> writeCompressed(
+        String persistenceId, long sequenceNr, Object event) {
+      compressible.incrementAndGet();
+      return write(persistenceId, sequenceNr, event);
     }
 
     @Override
