@@ -573,7 +573,11 @@ public final class PartitionWorld implements AutoCloseable {
   }
 
   /** A store with injectable disk failures. */
-  private record FailingOnce(EventWriter store, AtomicBoolean isFailing, AtomicBoolean isLosing, AtomicInteger compressible)
+  private record FailingOnce(
+      EventWriter store,
+      AtomicBoolean isFailing,
+      AtomicBoolean isLosing,
+      AtomicInteger compressible)
       implements EventWriter {
     FailingOnce(EventWriter store) {
       this(store, new AtomicBoolean(), new AtomicBoolean(), new AtomicInteger());

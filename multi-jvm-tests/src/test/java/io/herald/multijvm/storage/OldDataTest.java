@@ -9,13 +9,13 @@ import io.herald.multijvm.faults.harness.ClusterProbe;
 import io.herald.multijvm.faults.harness.NodeAddresses;
 import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.ChildProcess;
+import io.herald.multijvm.harness.ClusterConsumer;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
 import io.herald.multijvm.harness.PreviousBuild;
 import io.herald.multijvm.harness.SharedCassandra;
-import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import java.io.IOException;
@@ -46,7 +46,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * them.
  */
 @HeraldOnly("has other files")
-@StartsCluster
 class OldDataTest {
   private static final String WRITES = "herald.data";
   private static final Duration LIMIT = Duration.ofMinutes(3);
@@ -63,6 +62,12 @@ class OldDataTest {
 
   /** This build had no continuous backups, and its callers files need an upgrade step. */
   private static final String BEFORE_1_0 = "data-2b79d8423";
+
+  /** A development build wrote this set, which has only what the format adds to a cluster. */
+  private static final String FORMAT_9 = "data-format-9";
+
+  private static final List<String> BATCH_LINES =
+      IntStream.range(0, 1600).mapToObj(n -> n + " GET /orders 200".repeat(60)).toList();
 
   /** A time after a point of the continuous backup that has a topic which the next one lacks. */
   private static final String BEFORE_DELETION = "before-deletion";
@@ -160,9 +165,15 @@ class OldDataTest {
     return archives("imported");
   }
 
+  static List<Path> batches() throws IOException {
+    return archives("batches");
+  }
+
   @Test
   void everyReleaseHasEachKindOfArchive() throws IOException {
-    for (Path release : list(StoredData.RESOURCES, "data-")) {
+    List<Path> releases = new ArrayList<>(list(StoredData.RESOURCES, "data-"));
+    releases.removeIf(set -> set.endsWith(FORMAT_9));
+    for (Path release : releases) {
       for (String kind :
           List.of("crashed", "embedded", "backup", "replicated", "cassandra", "imported")) {
         assertThat(release.resolve(kind + ".zip")).exists();
@@ -268,6 +279,30 @@ class OldDataTest {
     StoredData data = unpack(archive);
     HeraldTool.run("cluster", "recover", "--standalone", "--data-path=" + dataPath(0));
     verify(data.atItsTime(embedded()));
+  }
+
+  @ParameterizedTest
+  @Tag("long")
+  @MethodSource("batches")
+  void compressedBatchesAreReadFromAReplicaItsArchiveAndABackup(Path archive) throws Exception {
+    StoredData data = unpack(archive);
+    String dataPath = "--data-path=" + dataPath(0);
+    HeraldTool.run("cluster", "recover", "--standalone", dataPath);
+    HeraldTool.run("verify", dataPath);
+    consumeBatches(data);
+    WorkDirectory.delete(dataPath(0));
+    HeraldTool.run("restore", directory.resolve("backup").toString(), dataPath);
+    consumeBatches(data);
+  }
+
+  private void consumeBatches(StoredData data) throws Exception {
+    start(data.atItsTime(embedded()));
+    Set<String> lines = Set.copyOf(BATCH_LINES);
+    try (var consumer = new ClusterConsumer(addresses.get(0).tcp(), "batches", "c", 500)) {
+      assertThat(consumer.finishUntil(lines, message -> message.text()).equals(lines)).isTrue();
+    }
+    assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
+    killAll();
   }
 
   @ParameterizedTest
@@ -406,6 +441,34 @@ class OldDataTest {
     features.record(directory);
     killAll(); // the stores may lag behind the Raft logs
     pack("replicated");
+  }
+
+  /** An evicted and an open segment, of which only the first replica is kept, and a backup. */
+  @Test
+  @Tag("long")
+  @Tag("campaign")
+  @EnabledIfSystemProperty(named = WRITES, matches = ".+")
+  void writeBatches() throws Exception {
+    startWriters(replica(0), replica(1), replica(2));
+    HttpProbe lookup = new HttpProbe(addresses.get(0).lookupHttp());
+    Await.until(
+        () -> "format 9 is on",
+        LIMIT,
+        () -> lookup.get("/cluster").json().at("/format/in_use").asInt() >= 9);
+    http.change("/topic/create?topic=batches");
+    http.change("/topic/config?topic=batches&local-retention-age=0s");
+    http.change("/channel/create?topic=batches&channel=c");
+    for (int first = 0; first < BATCH_LINES.size(); first += 100) {
+      String batch = String.join("\n", BATCH_LINES.subList(first, first + 100));
+      assertThat(http.post("/mpub?topic=batches", batch).status()).isEqualTo(200);
+    }
+    ArchiveScenario.awaitEvicted(dataPath(0));
+    assertThat(http.get("/verify?topic=batches").json().path("consistent").asBoolean()).isTrue();
+    Files.write(directory.resolve("backup"), http.get("/backup").response().body());
+    killAll();
+    WorkDirectory.delete(dataPath(1));
+    WorkDirectory.delete(dataPath(2));
+    pack("batches");
   }
 
   @Test
