@@ -23,16 +23,22 @@ final class FaultCatalog {
   /** A topic in each Raft group, so that every leader has load. */
   private static final Plan PLAN = new Plan(3, 1, Volume.of(300, 1000), 200, false);
 
+  /** One node has no leaders that each need a topic. */
+  private static final Plan ONE_TOPIC = new Plan(1, 1, Volume.of(100, 1000), 200, false);
+
   /** The rounds of {@link OneNodeFaultsTest}. */
   static final List<Fault> ONE_NODE =
       List.of(
-          round(
+          new Scenario(
               "clients and crashes",
               ONE_POWERED,
-              ClientFaults::loseConsumers,
-              ClientFaults::misbehave,
-              AdminStorm::strike,
-              NodeFaults::restartOne),
+              ONE_TOPIC,
+              Limits.DEFAULT,
+              List.of(
+                  ClientFaults::loseConsumers,
+                  ClientFaults::misbehave,
+                  AdminStorm::strike,
+                  NodeFaults::restartOne)),
           power(
               "power cuts",
               PowerFaults.SLOW_DISK,
