@@ -56,12 +56,10 @@ final class FaultCatalog {
               ReplicaDiskFaults::hangLeader,
               ReplicaDiskFaults::failFollower,
               ReplicaDiskFaults::failFsyncs,
-              RaftLogFaults::damageAfterPowerCut,
               ReplicaDiskFaults::cutAll),
           round(
               "nodes and network",
               THREE_REPLICATED_PARTED,
-              NodeFaults::loseOne, // first, because it would erase differences between replicas
               NodeFaults::pauseUntilReplaced,
               NetworkFaults::isolate,
               NetworkFaults::cutLink,
@@ -100,6 +98,7 @@ final class FaultCatalog {
               NodeFaults::pauseUntilReplaced,
               ClientFaults::loseConsumers),
           replicaDisks("equally slow disks", ReplicaDiskFaults::slowDownAll),
+          round("lost disk", THREE_REPLICATED_PARTED, NodeFaults::loseOne),
           processes(THREE_REPLICATED_PARTED, NetworkFaults::loseOneWay, NetworkFaults::reset),
           round(
               "firewalls",
@@ -117,6 +116,7 @@ final class FaultCatalog {
               ReplicaDiskFaults::failLeader,
               ReplicaDiskFaults::failSomeFsyncs,
               RaftLogFaults::damageAfterKill,
+              RaftLogFaults::damageAfterPowerCut,
               ReplicaDiskFaults::cutAllAtAnyChange),
           processes(
               THREE_SHARDED_PARTED,
