@@ -83,7 +83,7 @@ public record TopicSettings(
   static final Setting<Codec> COMPRESSION =
       Setting.of("compression", ValueType.words(Codec.class), Codec.ZSTD)
           .describedAs(
-              "How sealed segments are compressed on disk: zstd or none. Cassandra ignores this"
+              "How messages are compressed on disk: zstd or none. Cassandra ignores this"
                   + " setting and compresses by itself.");
 
   static final Setting<Integer> PUBLISH_RATE =
@@ -216,7 +216,7 @@ public record TopicSettings(
     OVERFLOW
   }
 
-  /** How sealed segments are compressed. */
+  /** How messages are compressed. */
   public enum Codec {
     ZSTD,
     NONE

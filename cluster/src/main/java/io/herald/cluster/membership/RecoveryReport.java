@@ -65,7 +65,7 @@ public record RecoveryReport(List<Group> groups, int remainingNodes) {
    * A replica that has survived the loss of its group's quorum. Recovery keeps the best replica and
    * overwrites the others.
    *
-   * @param bytes the size of its data before compression
+   * @param bytes the size of its data before sealed segments are compressed
    * @param lastTerm the term of its newest Raft log entry
    * @param lastIndex the index of that entry; −1 if its log is empty or damaged
    */

@@ -2056,6 +2056,6 @@ schemas:
     fields:
       address: string
       source: enum(complete,incomplete,none)
-      bytes: int64 The size of its data before compression.
+      bytes: int64 The size of its data before sealed segments are compressed.
       last_term: int64 The term of its newest Raft log entry.
       last_index: int64 The index of that entry; -1 if it has none, or its log is damaged.
