@@ -414,11 +414,25 @@ final class SimulatedFollower {
     run.await(() -> "no point is stored; " + problem, () -> newestBegan >= now);
   }
 
-  /** The newest point stays, and so does the newest one that had ended {@link #keep} before it. */
+  /**
+   * The newest point stays, and so does the newest one that had ended {@link #keep} before it. If a
+   * failed write has left a second point with that number, no chain can start there.
+   */
   private boolean hasExpirablePoint() throws IOException {
     List<PointKey> all = destination().points();
-    return all.size() > 2
-        && all.get(1).endedMillis() <= all.get(all.size() - 1).endedMillis() - keep.toMillis();
+    List<PointKey> old =
+        all.stream()
+            .limit(Math.max(0, all.size() - 1))
+            .filter(
+                each ->
+                    each.endedMillis() <= all.get(all.size() - 1).endedMillis() - keep.toMillis())
+            .toList();
+    if (old.size() < 2) {
+      return false;
+    }
+    PointKey needed = old.get(old.size() - 1);
+    return all.stream()
+        .noneMatch(each -> each.number() == needed.number() && each.id() != needed.id());
   }
 
   /** A follower looks for lost objects when it starts, and whenever it expires points. */
