@@ -74,6 +74,9 @@ final class Faults {
    */
   private static final int UNREAD_UPLOADS_MAX = 5;
 
+  /** After these, a single node applies the TTL at once. */
+  private static final Set<String> KEEPING_TIME = Set.of("backup", "restore");
+
   /** A node checks for returned files up to 5 s apart, and wants to see them twice. */
   private static final Duration REOPENED_WITHIN = Duration.ofSeconds(20);
 
@@ -90,9 +93,18 @@ final class Faults {
     this.run = run;
     this.deployment = run.deployment;
     this.bucket = deployment.bucket;
+    run.history.mayDistrustClock =
+        !(deployment instanceof SimulatedDeployment) || deployment.nodes.size() > 1;
   }
 
   void inject(Step step) throws Exception {
+    if (!KEEPING_TIME.contains(step.verb())) {
+      run.history.mayDistrustClock = true;
+    }
+    execute(step);
+  }
+
+  private void execute(Step step) throws Exception {
     switch (step.verb()) {
       case "crash", "restart" -> {
         stop(
@@ -161,6 +173,7 @@ final class Faults {
     Duration rest = Duration.ofMillis(run.history.lastDueAt() - run.history.now());
     if (rest.compareTo(Run.STALL_LIMIT.dividedBy(2)) > 0) {
       expireChannels();
+      run.history.mayDistrustClock = true; // the backup may become too old
       deployment.leap(rest);
     }
   }

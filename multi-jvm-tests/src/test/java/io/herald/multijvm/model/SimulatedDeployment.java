@@ -70,6 +70,10 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   /** How long the nodes may take to notice that a message between them was lost. */
   private static final long AFTERMATH_MILLIS = 15_000;
 
+  /** The steps after which a channel may be right to report messages as missing. */
+  private static final Set<String> DESTRUCTIVE =
+      Set.of("hide-segment", "fail-disk", "damage-object", "replace-archive");
+
   /** The pauses between the checks for leftovers; each is four times the previous one. */
   private static final long CLEANUP_SECONDS_MIN = 16;
 
@@ -90,6 +94,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
   private final List<String> verbs = new ArrayList<>(); // of the steps that are running
   private final List<Runnable> repairs = new ArrayList<>();
   private final List<String> stackTraces = new ArrayList<>();
+  private final List<String> falseLosses = new ArrayList<>();
+  private boolean mayLackMessages;
   private CompletableFuture<Void> segmentChanged = new CompletableFuture<>();
   private long disturbedUntil;
   private boolean hasDiskFailed; // since the node started
@@ -297,6 +303,9 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     situations.count("replica restart", line.contains("has stopped after a disk error"));
     hasDamagedCursor |= hasDiskFailed && line.matches(".*Found damaged data: .*\\(cursor\\|.*");
     mayHaveHadDamage |= hasDamagedCursor;
+    if (!mayLackMessages && line.contains("which are missing from the log")) {
+      falseLosses.add(line);
+    }
     run.history.note(line);
   }
 
@@ -310,6 +319,7 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
 
   @Override
   void step(Step step, boolean isRunning) {
+    mayLackMessages |= DESTRUCTIVE.contains(step.verb());
     if (isRunning) {
       verbs.forEach(other -> situations.count(step.verb() + " during " + other, true));
       verbs.add(step.verb());
@@ -733,6 +743,8 @@ final class SimulatedDeployment extends Deployment<SimulatedDeployment.Machine> 
     } else if (!stackTraces.isEmpty()) {
       throw new Finding(
           Invariant.I10_ORDERLY, "a node has logged a stack trace: " + stackTraces.get(0));
+    } else if (!falseLosses.isEmpty()) {
+      throw new Finding(Invariant.I10_ORDERLY, "nothing was destroyed, but " + falseLosses.get(0));
     }
   }
 

@@ -49,6 +49,9 @@ public final class History implements AutoCloseable {
    */
   public volatile boolean wasDiskSmall;
 
+  /** Whether a node may have started without a recent saved time, and so suspended expiry. */
+  public volatile boolean mayDistrustClock = true;
+
   /**
    * Whether several nodes each store their part of a topic, with partitions and IDs of the same
    * names.

@@ -50,10 +50,11 @@ final class Timeliness {
     long expiry = send.end() + send.delayMillis() + ttl;
     long late = limits.late().toMillis();
     // A node suspends expiry for a while after some starts, and a paused channel expires nothing.
-    long calm = sent - late - Math.min(ttl, NodeClock.ERROR_MAX.toMillis());
+    long ttlAgo = sent - late - Math.min(ttl, NodeClock.ERROR_MAX.toMillis());
+    long calm = history.mayDistrustClock ? ttlAgo : sent - late;
     if (sent > expiry + late
         && !history.isDisrupted(topic, calm, at)
-        && !channel.isPaused.mayBe(true, calm, at)) {
+        && !channel.isPaused.mayBe(true, ttlAgo, at)) {
       violations.add(I5_WITHHELD, "expired " + (sent - expiry) + " ms ago: " + receipt);
     }
   }
