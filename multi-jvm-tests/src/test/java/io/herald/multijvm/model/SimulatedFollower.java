@@ -415,24 +415,16 @@ final class SimulatedFollower {
   }
 
   /**
-   * The newest point stays, and so does the newest one that had ended {@link #keep} before it. If a
-   * failed write has left a second point with that number, no chain can start there.
+   * The newest point stays, and so does the newest one that had ended {@link #keep} before it and
+   * has a number to itself. A failed write can leave two points with one number.
    */
   private boolean hasExpirablePoint() throws IOException {
     List<PointKey> all = destination().points();
-    List<PointKey> old =
-        all.stream()
-            .limit(Math.max(0, all.size() - 1))
-            .filter(
-                each ->
-                    each.endedMillis() <= all.get(all.size() - 1).endedMillis() - keep.toMillis())
-            .toList();
-    if (old.size() < 2) {
-      return false;
-    }
-    PointKey needed = old.get(old.size() - 1);
     return all.stream()
-        .noneMatch(each -> each.number() == needed.number() && each.id() != needed.id());
+        .skip(1)
+        .limit(Math.max(0, all.size() - 2))
+        .filter(it -> it.endedMillis() <= all.get(all.size() - 1).endedMillis() - keep.toMillis())
+        .anyMatch(it -> all.stream().filter(other -> other.number() == it.number()).count() == 1);
   }
 
   /** A follower looks for lost objects when it starts, and whenever it expires points. */

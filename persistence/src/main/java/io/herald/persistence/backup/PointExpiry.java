@@ -64,17 +64,16 @@ record PointExpiry(Destination destination, DestinationLease lease) {
   private boolean startChainAtOldestNeeded(PointKey newest) throws IOException {
     Head head = lease.check();
     List<PointKey> points = destination.list(PointKey.PREFIX);
+    Map<Long, Long> counts = countsByNumber(points);
     PointKey oldest =
         points.stream()
             .filter(
                 point ->
                     isOldEnough(point, head, nowMillis(newest)) && point.number() > head.first())
-            .filter(point -> !point.startsChain())
+            .filter(point -> !point.startsChain() && counts.get(point.number()) == 1)
             .reduce((older, newer) -> newer)
             .orElse(null);
-    if (oldest == null
-        || points.stream()
-            .anyMatch(it -> it.number() == oldest.number() && it.id() != oldest.id())) {
+    if (oldest == null) {
       return false;
     }
     var reader = new PointReader(destination);
@@ -86,6 +85,11 @@ record PointExpiry(Destination destination, DestinationLease lease) {
     return true;
   }
 
+  /** A failed write can leave two points with one number. No chain may start at either. */
+  private static Map<Long, Long> countsByNumber(List<PointKey> points) {
+    return points.stream().collect(Collectors.groupingBy(PointKey::number, Collectors.counting()));
+  }
+
   /** Whether the points before this one may expire. */
   private static boolean isOldEnough(PointKey point, Head head, long nowMillis) {
     return point.number() < head.last() && point.endedMillis() <= nowMillis - head.keepMillis();
@@ -95,8 +99,7 @@ record PointExpiry(Destination destination, DestinationLease lease) {
     long now = nowMillis(newest);
     Head before = lease.check();
     List<PointKey> points = destination.list(PointKey.PREFIX);
-    Map<Long, Long> counts =
-        points.stream().collect(Collectors.groupingBy(PointKey::number, Collectors.counting()));
+    Map<Long, Long> counts = countsByNumber(points);
     long first =
         points.stream()
             // All later points descend from one that has its number to itself.
