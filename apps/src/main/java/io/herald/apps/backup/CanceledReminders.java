@@ -39,7 +39,7 @@ final class CanceledReminders {
 
   /** Reads a partition's markers that are new since the last call. */
   void refresh(int partition) throws NodeException {
-    if (!target.listsMarkers()) {
+    if (!target.listsCancellations()) {
       return;
     }
     Markers page = lastPages.getOrDefault(partition, START);

@@ -106,7 +106,7 @@ final class RestoreTarget {
   private final PrintStream err;
   private final String siteId;
   private final boolean keepsOrigins;
-  private final boolean listsMarkers;
+  private final boolean listsCancellations;
   private final String runId = UUID.randomUUID().toString();
   private final Retries retries;
   private long batches;
@@ -125,7 +125,7 @@ final class RestoreTarget {
     StoreInfo store = readStore();
     this.siteId = store.siteId();
     this.keepsOrigins = store.keepsOrigins();
-    this.listsMarkers = store.listsMarkers();
+    this.listsCancellations = store.listsCancellations();
   }
 
   private StoreInfo readStore() throws NodeException {
@@ -138,8 +138,8 @@ final class RestoreTarget {
   }
 
   /** False while some node is of a release that cannot cancel by key. */
-  boolean listsMarkers() {
-    return listsMarkers;
+  boolean listsCancellations() {
+    return listsCancellations;
   }
 
   Markers markers(TopicName topic, int partition, long segment, long event) throws NodeException {

@@ -92,14 +92,14 @@ public final class ImportService {
    *
    * @param maxMsgSize the largest body that it accepts, in bytes
    * @param keepsOrigins whether it accepts a batch with origins
-   * @param listsMarkers whether it can list its cancellations by key
+   * @param listsCancellations whether it can list its cancellations by key
    */
   public record StoreInfo(
       String siteId,
       long maxMsgSize,
       List<Disk> disks,
       boolean keepsOrigins,
-      boolean listsMarkers) {}
+      boolean listsCancellations) {}
 
   /** A channel, or without one the topic itself, whose messages go to all of its channels. */
   public record Target(TopicName topic, Optional<ChannelName> channel) {
@@ -149,19 +149,19 @@ public final class ImportService {
             .siteId()
             .orElseThrow(
                 () -> new BrokerException(Reason.NOT_AVAILABLE, "this node is still starting"));
-    return new StoreInfo(siteId, maxMsgSize, store.disks(), keepsOrigins(), listsMarkers());
+    return new StoreInfo(siteId, maxMsgSize, store.disks(), keepsOrigins(), listsCancellations());
   }
 
   private boolean keepsOrigins() {
     return format.get().isAtLeast(DataFormat.V7);
   }
 
-  private boolean listsMarkers() {
+  private boolean listsCancellations() {
     return format.get().isAtLeast(DataFormat.V9);
   }
 
   public CompletionStage<Markers> markers(TopicName topic, ReadMarkers page) {
-    if (!listsMarkers()) {
+    if (!listsCancellations()) {
       throw BrokerException.needs(DataFormat.V9);
     }
     return broker.ask(topic, page).thenApply(all -> all.as(Markers.class).get(page.partition()));

@@ -2011,7 +2011,7 @@ schemas:
       max_msg_size: integer In bytes.
       disks: ImportDisk[] The disks that may receive a message; none with Cassandra.
       keeps_origins: boolean Whether `POST /import/messages` accepts `origins`.
-      lists_markers: boolean Whether `GET /import/markers` is available.
+      lists_cancellations: boolean Whether `GET /import/markers` is available.
   ImportMarkers:
     fields:
       markers: ImportMarker[]
