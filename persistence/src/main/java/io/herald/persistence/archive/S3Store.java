@@ -20,6 +20,7 @@ import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.core.ResponseInputStream;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
 import software.amazon.awssdk.core.checksums.ResponseChecksumValidation;
+import software.amazon.awssdk.core.exception.SdkClientException;
 import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.http.ExecutableHttpRequest;
@@ -117,10 +118,24 @@ final class S3Store implements ObjectStore {
       int status = failure.getCause() instanceof S3Exception error ? error.statusCode() : 0;
       if (status == NOT_IMPLEMENTED) {
         put(key, content, digest);
-      } else if (status != PRECONDITION_FAILED) {
+      } else if (status != PRECONDITION_FAILED && !wasCutOffByExisting(key, failure)) {
         throw failure;
       }
     }
+  }
+
+  /** MinIO rejects the condition before it has read the body, which can fail the write instead. */
+  private boolean wasCutOffByExisting(String key, IOException failure) {
+    try {
+      return failure.getCause() instanceof SdkClientException && storedBytes(key) >= 0;
+    } catch (IOException missing) {
+      return false;
+    }
+  }
+
+  private long storedBytes(String key) throws IOException {
+    return call(() -> client().headObject(it -> it.bucket(bucket.name()).key(bucket.prefix() + key)))
+        .contentLength();
   }
 
   private void put(String key, Content content, Digest digest, String ifNoneMatch)
@@ -140,10 +155,7 @@ final class S3Store implements ObjectStore {
     call(() -> client().putObject(request, body));
     Workers.progress();
     try {
-      long stored =
-          call(() -> client().headObject(head -> head.bucket(bucket.name()).key(name)))
-              .contentLength();
-      ObjectStore.checkSize(stored, digest.bytes());
+      ObjectStore.checkSize(storedBytes(key), digest.bytes());
     } catch (DeniedException e) { // HEAD needs the permission for GET
       throw new DeniedException(e.getMessage(), e, true);
     }
