@@ -11,15 +11,10 @@ import java.util.concurrent.atomic.AtomicInteger;
  * Allocates loopback ports for servers whose address must be known before startup and stay reserved
  * while they are down. The ports are below the ephemeral range, and each is handed out once. All
  * other servers bind to port 0 and report their port.
- *
- * <p>A port is reserved only within its JVM, so test runs that overlap use different ranges, such
- * as {@code -Dherald.ports=12000-17999}.
  */
 public final class FreePort {
-  private static final String[] RANGE =
-      System.getProperty("herald.ports", "20000-31999").split("-", 2);
-  private static final int FIRST = Integer.parseInt(RANGE[0]);
-  private static final int COUNT = Integer.parseInt(RANGE[1]) - FIRST + 1;
+  private static final int FIRST = 20_000;
+  private static final int COUNT = 12_000;
 
   /** The next port to try. Concurrent test runs start at different ports. */
   private static final AtomicInteger NEXT =

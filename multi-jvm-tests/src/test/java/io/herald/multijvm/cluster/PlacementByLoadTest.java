@@ -5,7 +5,7 @@ import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
+import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.testkit.Await;
 import java.time.Duration;
@@ -19,7 +19,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 /** Nodes on Cassandra spread idle partitions by their number, and busy ones by their load. */
 @Tag("long")
 @HeraldOnly("does not move topics")
-@MostlyWaits
+@StartsCluster
 class PlacementByLoadTest {
   /** Their shards are six apart, so round robin puts them on the same node. */
   private static final List<String> HOT = List.of("hotA", "hotG");

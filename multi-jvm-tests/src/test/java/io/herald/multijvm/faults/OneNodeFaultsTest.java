@@ -2,7 +2,6 @@ package io.herald.multijvm.faults;
 
 import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.harness.HeraldOnly;
-import io.herald.multijvm.harness.MostlyWaits;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
@@ -12,7 +11,6 @@ import org.junit.jupiter.api.TestFactory;
 /** Bad clients, crashes and power cuts on one node with the embedded store. */
 @Tag("long")
 @HeraldOnly("keeps messages in memory and loses them")
-@MostlyWaits
 class OneNodeFaultsTest {
   @AutoClose private final Rounds rounds = new Rounds(TestCluster::start);
 

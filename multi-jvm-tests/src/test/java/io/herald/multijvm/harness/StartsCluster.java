@@ -5,20 +5,17 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 import org.junit.jupiter.api.Order;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.ResourceLock;
 
 /**
  * Marks a test class that runs several nodes at once. Only one such class runs at a time, because
- * two clusters on two cores miss each other's deadlines. Together, they take as long as all other
- * long tests, so CI selects them by their tag and starts them first.
+ * two clusters on two cores miss each other's deadlines.
  *
  * <p>JUnit's threads take classes from opposite ends of the list. The order puts the clusters at
  * one end, so that the other classes run beside them instead of waiting for the lock.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
-@Tag("cluster")
 @ResourceLock("cluster")
 @Order(1)
 public @interface StartsCluster {}

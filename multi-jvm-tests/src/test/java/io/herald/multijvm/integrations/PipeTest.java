@@ -15,7 +15,6 @@ import io.herald.multijvm.faults.harness.FaultProxy;
 import io.herald.multijvm.faults.harness.ProxyRules;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.multijvm.harness.PipeProcess;
 import io.herald.multijvm.harness.SharedBroker;
 import io.herald.testkit.Await;
@@ -47,7 +46,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("long")
 @HeraldOnly("neither deduplicates nor takes timestamps")
-@MostlyWaits
 class PipeTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final Duration LATENCY = Duration.ofMillis(40);

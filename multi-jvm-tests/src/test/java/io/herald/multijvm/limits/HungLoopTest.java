@@ -11,7 +11,6 @@ import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.testkit.Await;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -27,7 +26,6 @@ import org.junit.jupiter.api.Test;
 /** Tests a node with a stalled event loop, whose thread is suspended by a debugger. */
 @HeraldOnly("has no event loops")
 @Tag("long")
-@MostlyWaits
 class HungLoopTest {
   private static final Duration LIMIT = Duration.ofSeconds(30);
 

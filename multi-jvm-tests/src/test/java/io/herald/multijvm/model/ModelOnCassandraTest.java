@@ -1,7 +1,7 @@
 package io.herald.multijvm.model;
 
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.multijvm.harness.SharedCassandra;
+import io.herald.multijvm.harness.StartsCluster;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -10,7 +10,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The reference model against two nodes with the Cassandra store. */
 @Tag("long")
-@MostlyWaits
+@StartsCluster
 class ModelOnCassandraTest extends ModelSuite {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 

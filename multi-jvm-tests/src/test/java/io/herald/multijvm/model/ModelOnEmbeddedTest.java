@@ -1,14 +1,12 @@
 package io.herald.multijvm.model;
 
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 
 /** The reference model against one node with the embedded store. */
 @Tag("long")
-@MostlyWaits
 class ModelOnEmbeddedTest extends ModelSuite {
 
   ModelOnEmbeddedTest() {

@@ -11,7 +11,6 @@ import io.herald.multijvm.harness.Expect;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;
@@ -36,7 +35,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests publish and subscribe permissions against a real auth server (nsq-facts 1.2 and 7). */
 @Tag("long")
-@MostlyWaits
 class AuthTest {
   private static final String PRODUCER = "producer's+secret&%";
   private static final String CONSUMER = "consumer's secret";

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.multijvm.harness.Expect;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.multijvm.harness.SharedBroker;
 import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
@@ -22,7 +21,6 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests heartbeats and the disconnection of clients that ignore them (nsq-facts 1.4). */
 @Tag("long")
-@MostlyWaits
 class ProtocolV2HeartbeatTest {
   @RegisterExtension static final SharedBroker BROKER = SharedBroker.withDefaults();
 

@@ -11,7 +11,6 @@ import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.LiveFiles;
@@ -28,7 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 /** {@code herald backup --follow} of one node, which loses a topic and then its disk. */
 @Tag("long")
 @HeraldOnly("has no backups")
-@MostlyWaits
 class ContinuousBackupTest {
   private static final String OTHER_SITE = "but this node belongs to site";
 

@@ -16,7 +16,6 @@ import io.herald.multijvm.harness.Expect;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
@@ -40,7 +39,6 @@ import org.junit.jupiter.api.Test;
  */
 @HeraldOnly("keeps messages in memory and loses them")
 @Tag("long")
-@MostlyWaits
 class RestartTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final Duration QUIET = Duration.ofMillis(100);

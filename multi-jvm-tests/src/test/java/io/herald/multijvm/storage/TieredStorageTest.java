@@ -8,7 +8,6 @@ import io.herald.multijvm.harness.BrokerProcess;
 import io.herald.multijvm.harness.HeraldTool;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.harness.LaunchOptions;
-import io.herald.multijvm.harness.MostlyWaits;
 import io.herald.persistence.backup.Destination;
 import io.herald.persistence.backup.PointKey;
 import io.herald.persistence.backup.PointSink.Progress;
@@ -36,7 +35,6 @@ import org.junit.jupiter.api.Test;
 
 /** Tests single nodes with an archive. */
 @Tag("long")
-@MostlyWaits
 class TieredStorageTest extends ArchiveScenario {
   private static final int MEBIBYTES = Volume.of(96, 5000);
   private static final int DISK_MEBIBYTES = Volume.of(64, 500);
