@@ -134,7 +134,8 @@ final class S3Store implements ObjectStore {
   }
 
   private long storedBytes(String key) throws IOException {
-    return call(() -> client().headObject(it -> it.bucket(bucket.name()).key(bucket.prefix() + key)))
+    return call(() ->
+            client().headObject(it -> it.bucket(bucket.name()).key(bucket.prefix() + key)))
         .contentLength();
   }
 
