@@ -45,8 +45,6 @@ import java.util.function.Function;
  * dead letter is published twice. Runs in its {@link Channel}.
  */
 final class DeadLetterPublisher implements MessageFetch.Receiver {
-  private static final int MESSAGES_MAX = 64;
-  private static final int BYTES_MAX = 1 << 20; // may be exceeded by one message
   private static final int WAITERS_MAX = 1_000;
   private static final int WAITING_IDS_MAX = 10_000; // may be exceeded by one request
   private static final Duration CIRCULAR_DELAY =
@@ -60,6 +58,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private final MessageCopies copies;
   private final List<Waiter> waiters = new ArrayList<>();
   private final DeadLetterBackoff backoff = new DeadLetterBackoff();
+  private final DeadLetterRounds rounds = new DeadLetterRounds();
   private TopicName deadLetterTopic;
   private OrderingKeys keys;
   private boolean isPublishing;
@@ -140,7 +139,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     offsets.clear();
     bytes = 0;
     isLowOnMemory = false;
-    fetch.begin(deadLetters.take(MESSAGES_MAX));
+    fetch.begin(deadLetters.take(rounds.size()));
   }
 
   @Override
@@ -157,7 +156,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     String json = keys.headersToKeep(batch, offset);
     String key = batch.metadata().headers().keyOf(offset);
     int size = MessageFrame.next(frames, position) - position + json.length() + key.length();
-    if (bytes >= BYTES_MAX || !reserve((long) bytes + size)) {
+    if (bytes >= DeadLetterRounds.BYTES_MAX || !reserve((long) bytes + size)) {
       deadLetters.putBack(offset);
       return;
     }
@@ -179,8 +178,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
       return;
     }
     headers.add(Headers.ofFirst(json).withKey(key, 1), letters.size());
-    letters.add(letter.toJson());
-    bytes += letter.body().length + json.length() + key.length();
+    byte[] encoded = letter.toJson();
+    letters.add(encoded);
+    bytes += encoded.length + json.length() + key.length();
     offsets.add(offset);
   }
 
@@ -301,6 +301,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
         context.log().info("{}: resumed publishing dead letters to topic {}", spec, to);
       }
       backoff.succeeded();
+      rounds.succeeded(offsets.size(), bytes);
       hasLoggedReturn = false;
       isPublishing = false;
       offsets.forEach(deadLetters::published);
@@ -319,6 +320,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     for (int n = offsets.size() - 1; n >= 0; n--) {
       deadLetters.putBack(offsets.get(n)); // prepends, hence the reverse order
     }
+    rounds.failed();
     if (backoff.failed(failure)) {
       returnToChannel(to, BrokerException.unwrap(failure).getMessage());
     }
