@@ -50,6 +50,9 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
   private static final Duration CIRCULAR_DELAY =
       Duration.ofHours(1); // redelivery delay if dead-letter topics form a cycle
 
+  private static final String UNREADABLE =
+      "a message cannot be read now (see herald status); it becomes a dead letter once it can";
+
   private final ChannelContext context;
   private final ChannelSpec spec;
   private final ChannelLedger ledger;
@@ -117,7 +120,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    * dead-letter queue.
    *
    * @param idCount the number of IDs in the request, all of which stay in memory until then
-   * @param rejected runs instead if any of the messages returns to the channel
+   * @param rejected runs instead if any of the messages returns to the channel, or cannot be read
    */
   void await(List<Long> awaited, int idCount, Runnable then, Consumer<BrokerException> rejected) {
     waiters.add(new Waiter(awaited, idCount, then, rejected));
@@ -231,9 +234,15 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     return deadLetters.lose(offset);
   }
 
+  /** The message stays pending, but an outage can last much longer than a caller waits. */
   @Override
   public void unreadable(long offset) {
     deadLetters.unreadable(offset);
+    for (int n = waiters.size() - 1; n >= 0; n--) {
+      if (waiters.get(n).offsets().contains(offset)) {
+        waiters.remove(n).rejected().accept(BrokerException.unknown(UNREADABLE));
+      }
+    }
   }
 
   @Override

@@ -13,6 +13,7 @@ import io.herald.broker.inspect.PeekChannel;
 import io.herald.broker.inspect.PeekState;
 import io.herald.broker.inspect.SearchMessages;
 import io.herald.broker.inspect.SearchMessages.SearchFound;
+import io.herald.broker.inspect.UnblockKeys;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Change;
@@ -26,6 +27,7 @@ import io.herald.broker.stats.Discards;
 import io.herald.config.Settings;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
+import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
@@ -170,6 +172,22 @@ class PartialOutageTest {
 
     assertThat(consumer.consume(1)).containsExactly("new");
     assertThat(world.shared.stats().discards().total(Discards.Reason.LOST)).isZero();
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void skippingABlockedMessageDoesNotWaitForTheArchive(Fault fault) throws Exception {
+    configure(Map.of("order-by", "json:k", "order-on-failure", "block"));
+    TestConsumer consumer = world.subscribe("c", LONG).ready(1);
+    world.publish(keyed("a", 0));
+    consumer.settle(Settlement.REQUEUE, consumer.next().offset(), Settlement.NEVER, 0);
+    evict();
+    consumer.consume(FILLERS);
+    begin(fault);
+
+    assertThat(world.ask(new UnblockKeys(C, MessageId.NONE, false)).toString())
+        .contains("unknown", "cannot be read now");
+    recover();
   }
 
   @Test
