@@ -50,6 +50,10 @@ public final class PendingDeadLetters {
     this.changes = changes;
   }
 
+  int attemptsMax() {
+    return attemptsMax;
+  }
+
   void attemptsMax(int max) {
     attemptsMax = max;
   }
@@ -322,14 +326,19 @@ public final class PendingDeadLetters {
     return queue.first(max);
   }
 
-  /** Removes and returns the messages that may be redelivered because the limit was raised. */
-  long[] takeUnspent() {
+  /**
+   * Removes and returns the messages that may be redelivered because the limit was raised. Those
+   * below the former limit are here because their consumer has rejected them.
+   */
+  long[] takeUnspent(int formerMax) {
     long[] unspent = new long[queue.size()];
     int count = 0;
     for (int left = queue.size(); left > 0; left--) {
       long offset = queue.removeFirst();
       int slot = messages.find(offset);
       if (wasBlocked(slot)
+          || formerMax == 0
+          || messages.failures(slot) < formerMax
           || isExhausted(messages.failures(slot))
           || reason(offset) == DeadLetterReason.GAVE_UP) {
         queue.addLast(offset);

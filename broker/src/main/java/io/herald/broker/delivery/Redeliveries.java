@@ -380,9 +380,11 @@ final class Redeliveries {
 
   /**
    * Sets the attempt limit; 0 = none. Waiting messages that have reached the new limit are
-   * dead-lettered. Messages that await dead-lettering but are below the new limit are redelivered.
+   * dead-lettered. Messages that await dead-lettering only because of the former limit are
+   * redelivered.
    */
   void limitAttempts(int max) {
+    int formerMax = deadLetters.attemptsMax();
     deadLetters.attemptsMax(max);
     reconsider();
     for (int left = failed.queue.size(); left > 0; left--) {
@@ -394,7 +396,7 @@ final class Redeliveries {
           UnfinishedMessages.index(slot),
           DeadLetterReason.NOT_FINISHED);
     }
-    for (long offset : deadLetters.takeUnspent()) {
+    for (long offset : deadLetters.takeUnspent(formerMax)) {
       messages.state(messages.find(offset), WAITING);
       failed.queue.addLast(offset);
     }

@@ -196,6 +196,17 @@ class LedgerDeadLetterTest extends LedgerFixture {
   }
 
   @Test
+  void aChangeOfSettingsDoesNotReleaseAMessageThatItsConsumerHasDeadLettered() {
+    consumer(1, 1);
+    offer(1);
+    assertThat(ledger.requeue(1, 0, 0, 1, "invalid", NOW)).isTrue();
+    for (int limit : new int[] {0, 5, 9, 0}) {
+      ledger.limitAttempts(limit);
+      assertThat(ledger.deadLetters().first(9)).as("limit %d", limit).containsExactly(0);
+    }
+  }
+
+  @Test
   void oldMessagesExpireWithoutConsumersUnlessTheyBecameDueRecently() {
     ledger.ttl(MINUTE);
     Deferrals deferrals =

@@ -529,13 +529,14 @@ final class NaiveChannel {
   }
 
   void limitAttempts(int max) {
+    List<Long> overLimit = spent.stream().filter(it -> isSpent(unfinished.get(it))).toList();
     attemptsMax = max;
     requeueSuspects();
     for (long offset : List.copyOf(queue)) {
       queue.remove(offset);
       toQueue(unfinished.get(offset), DeadLetterReason.NOT_FINISHED);
     }
-    for (long offset : List.copyOf(spent)) {
+    for (long offset : overLimit) {
       if (!isSpent(unfinished.get(offset))
           && unfinished.get(offset).reason != DeadLetterReason.GAVE_UP) {
         spent.remove(offset);
