@@ -123,7 +123,11 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
    * @param rejected runs instead if any of the messages returns to the channel, or cannot be read
    */
   void await(List<Long> awaited, int idCount, Runnable then, Consumer<BrokerException> rejected) {
-    waiters.add(new Waiter(awaited, idCount, then, rejected));
+    if (deadLetters.isAnyUnreadable(awaited)) {
+      rejected.accept(BrokerException.unknown(UNREADABLE));
+    } else {
+      waiters.add(new Waiter(awaited, idCount, then, rejected));
+    }
   }
 
   void answerWaiters() {

@@ -14,8 +14,10 @@ import io.herald.persistence.cursor.PendingMessages;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.LongPredicate;
 import java.util.stream.Stream;
 
@@ -316,6 +318,12 @@ public final class PendingDeadLetters {
     if (isInProgress(offset)) {
       unreadable.addLast(offset);
     }
+  }
+
+  /** Whether any of these messages has been set aside by {@link #unreadable}. */
+  public boolean isAnyUnreadable(List<Long> offsets) {
+    return Arrays.stream(unreadable.first(unreadable.size()))
+        .anyMatch(Set.copyOf(offsets)::contains);
   }
 
   void readable(long from, long to) {

@@ -17,6 +17,7 @@ import io.herald.broker.inspect.UnblockKeys;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.Change;
+import io.herald.broker.request.FailMessages;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.seek.FindPosition;
@@ -187,6 +188,23 @@ class PartialOutageTest {
 
     assertThat(world.ask(new UnblockKeys(C, MessageId.NONE, false)).toString())
         .contains("unknown", "cannot be read now");
+    recover();
+  }
+
+  @ParameterizedTest
+  @EnumSource
+  void repeatedRequestsToDeadLetterDoNotWaitForTheArchive(Fault fault) throws Exception {
+    configure(Map.of());
+    TestConsumer consumer = world.subscribe("c", LONG).ready(2);
+    world.publish("poison");
+    List<Long> ids = List.of(MessageId.of(0, consumer.next().offset()));
+    evict();
+    consumer.consume(FILLERS);
+    begin(fault);
+
+    var dead = new FailMessages(C, ids, FailMessages.TCP_CONSUMER, 0, Settlement.NEVER, "", false);
+    assertThat(world.ask(dead).toString()).contains("unknown", "cannot be read now");
+    assertThat(world.ask(dead).toString()).contains("unknown", "cannot be read now");
     recover();
   }
 
