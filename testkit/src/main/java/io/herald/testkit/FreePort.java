@@ -5,35 +5,41 @@ import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
 
 /**
  * Allocates loopback ports for servers whose address must be known before startup and stay reserved
- * while they are down. The ports are below the ephemeral range, and each is handed out once. All
- * other servers bind to port 0 and report their port.
+ * while they are down. The ports are below the ephemeral range. All other servers bind to port 0
+ * and report their port.
+ *
+ * <p>Several test JVMs run at once, and none can tell a free port from that of another's stopped
+ * server. So each takes its ports from blocks that it claims by listening on their first port until
+ * it exits.
  */
 public final class FreePort {
   private static final int FIRST = 20_000;
   private static final int COUNT = 12_000;
+  private static final int BLOCK_PORTS = 100;
 
-  /** The next port to try. Concurrent test runs start at different ports. */
-  private static final AtomicInteger NEXT =
-      new AtomicInteger((int) (ProcessHandle.current().pid() * 97 % COUNT));
+  /** Leaves half of the blocks to other JVMs. After that many, the oldest ports are used again. */
+  private static final int BLOCKS_MAX = COUNT / BLOCK_PORTS / 2;
 
-  private FreePort() {}
+  /** Starts at a varying block, because the servers of an aborted run can outlive its claims. */
+  private static final FreePort SHARED =
+      new FreePort((int) (ProcessHandle.current().pid() % COUNT) * BLOCK_PORTS);
+
+  private final Map<Integer, ServerSocket> claims = new HashMap<>();
+  private int offset;
+
+  FreePort(int offset) {
+    this.offset = offset;
+  }
 
   /** An unused address. */
   public static InetSocketAddress onLoopback() {
-    InetAddress loopback = InetAddress.getLoopbackAddress();
-    for (int tried = 0; tried < COUNT; tried++) {
-      int port = FIRST + Math.floorMod(NEXT.getAndIncrement(), COUNT);
-      try (ServerSocket probe = new ServerSocket(port, 1, loopback)) {
-        return new InetSocketAddress(loopback, probe.getLocalPort());
-      } catch (IOException taken) {
-        // Try the next port.
-      }
-    }
-    throw new UncheckedIOException(new IOException("no free port from " + FIRST));
+    return new InetSocketAddress(InetAddress.getLoopbackAddress(), SHARED.next());
   }
 
   /** An unused address whose next port is also unused. */
@@ -50,5 +56,39 @@ public final class FreePort {
   /** An unused address as a string, such as {@code 127.0.0.1:20001}. */
   public static String address() {
     return "127.0.0.1:" + onLoopback().getPort();
+  }
+
+  synchronized int next() {
+    for (int tried = 0; tried < COUNT; tried++) {
+      int port = FIRST + offset++ % COUNT;
+      if (port % BLOCK_PORTS == 0) {
+        claim(port);
+      } else if (claims.containsKey(port - port % BLOCK_PORTS) && isUnused(port)) {
+        return port;
+      }
+    }
+    throw new UncheckedIOException(new IOException("no free port from " + FIRST));
+  }
+
+  private void claim(int block) {
+    if (claims.size() < BLOCKS_MAX) {
+      listen(block).ifPresent(socket -> claims.put(block, socket));
+    }
+  }
+
+  private static boolean isUnused(int port) {
+    try (ServerSocket probe = new ServerSocket(port, 1, InetAddress.getLoopbackAddress())) {
+      return probe.isBound();
+    } catch (IOException taken) {
+      return false;
+    }
+  }
+
+  private static Optional<ServerSocket> listen(int port) {
+    try {
+      return Optional.of(new ServerSocket(port, 1, InetAddress.getLoopbackAddress()));
+    } catch (IOException taken) {
+      return Optional.empty();
+    }
   }
 }
