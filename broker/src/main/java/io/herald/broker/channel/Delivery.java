@@ -149,7 +149,7 @@ final class Delivery {
     this.rate = new ChannelRate(context, ledger);
     this.unreadable = new UnreadableRanges(context, ledger);
     this.order = new ChannelOrder(context, ledger, unreadable);
-    this.waiting = new WaitingBatches(topic, ledger.order());
+    this.waiting = new WaitingBatches(topic, ledger);
     this.redeliveries = new MessageFetch(context, unreadable, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
     ledger

@@ -19,7 +19,7 @@ final class MessageFetch {
   /** If the next message is more than this many bytes ahead, it is read with a new stream. */
   private static final long SKIPPED_BYTES_MAX = 512 << 10;
 
-  /** Bytes to read past a requested message, to cache messages waiting for their ordering key. */
+  /** Bytes to read past a requested message, to fill the {@link WaitingBatches}. */
   private static final int PREFETCH_BYTES = 256 << 10;
 
   /** Receives the result for each requested message, through exactly one method. */
@@ -89,6 +89,9 @@ final class MessageFetch {
     }
     offsets = wanted;
     Arrays.sort(offsets); // adjacent messages are in the same batch
+    if (cache != null) {
+      cache.redelivering(offsets[offsets.length - 1]);
+    }
     next = 0;
     isBusy = true;
     resume();

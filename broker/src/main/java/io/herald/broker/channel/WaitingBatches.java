@@ -1,6 +1,8 @@
 package io.herald.broker.channel;
 
+import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.KeyOrder;
+import io.herald.broker.delivery.LedgerView;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageBatch;
@@ -11,15 +13,19 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Caches the batches of messages that wait for an earlier message with the same key, so that
- * delivering them rarely needs a disk read. The cache is charged to {@link HeapBudget#READ_AHEAD}.
- * It leaves part of that budget free, so that other channels need not drop their unread batches,
- * but it may always use its topic's guaranteed minimum. Runs in its {@link Channel}.
+ * Caches the batches of messages that wait for an earlier message with the same key, or that were
+ * requeued in the log's order, so that delivering them rarely needs a disk read. The cache is
+ * charged to {@link HeapBudget#READ_AHEAD}. It leaves part of that budget free, so that other
+ * channels need not drop their unread batches, but it may always use its topic's guaranteed
+ * minimum. Runs in its {@link Channel}.
  */
 final class WaitingBatches {
 
   /** A cache below this size may fill the memory budget to 7/8; a larger one only to 6/8. */
   private static final long SMALL_BYTES = 1 << 20;
+
+  /** Requeued messages that are at most this many offsets apart are read ahead. */
+  private static final int GAP_MAX = 256;
 
   private static final int ENTRY_BYTES = 160;
   private static final long IDLE_MILLIS_MAX = 5_000;
@@ -53,15 +59,18 @@ final class WaitingBatches {
 
   private final HeapBudget budget;
   private final KeyOrder order;
+  private final LedgerView view;
   private final TreeMap<Long, Entry> byOffset = new TreeMap<>(); // by base offset
   private Map<Long, Entry> byUse = leastRecentFirst();
   private long bytes;
   private long countedBytes;
   private long nowMillis;
+  private long requeuedFrom = Long.MAX_VALUE; // later messages are probably redelivered next
 
-  WaitingBatches(TopicName topic, KeyOrder order) {
+  WaitingBatches(TopicName topic, ChannelLedger ledger) {
     this.budget = HeapBudget.READ_AHEAD.of(topic);
-    this.order = order;
+    this.order = ledger.order();
+    this.view = ledger.view();
   }
 
   private static Map<Long, Entry> leastRecentFirst() {
@@ -79,13 +88,20 @@ final class WaitingBatches {
     return entry;
   }
 
+  /** Notes the highest offset of a round of redeliveries, and whether the next round follows it. */
+  void redelivering(long last) {
+    long next = view.nextRedelivery();
+    boolean follows = !order.isOn() && next > last && next - last <= GAP_MAX;
+    requeuedFrom = follows ? next : Long.MAX_VALUE;
+  }
+
   /** The first waiting message at or after an offset; Long.MAX_VALUE if there is none. */
   long nextWaiting(long from) {
-    return order.nextWaiting(from);
+    return Math.min(order.nextWaiting(from), Math.max(from, requeuedFrom));
   }
 
   /**
-   * Adds a batch if one of its messages is waiting for its key.
+   * Adds a batch if one of its messages is waiting.
    *
    * @param evicts whether older batches may be evicted to make room. False for a batch that is read
    *     for the first time, because the older ones are needed sooner

@@ -101,6 +101,11 @@ public final class LedgerView {
     return both;
   }
 
+  /** The first message in the redelivery queues; Long.MAX_VALUE if they are empty. */
+  public long nextRedelivery() {
+    return ledger.redeliveries.firstQueued();
+  }
+
   /** Whether a message has been read, is not parked or waiting for its key, and is unfinished. */
   public boolean isTracked(long offset) {
     return messages.state(messages.find(offset)) != MessageSlots.FINISHED;

@@ -557,6 +557,11 @@ final class Redeliveries {
     return failed.queue.size() + failed.aside.size() > 0;
   }
 
+  long firstQueued() {
+    RequeuedQueue queue = hasFailed() ? failed.queue : untried.queue;
+    return queue.size() == 0 ? Long.MAX_VALUE : queue.peek();
+  }
+
   private boolean hasFailed() {
     return failed.queue.size() > 0;
   }
