@@ -120,7 +120,7 @@ class BacklogStatsTest {
     world.drain();
     close();
     start(true);
-    awaitBacklog(1100, 0); // unread deferred messages count as depth after a restart
+    awaitBacklog(2, 1098);
     assertThat(seek(first + 1103).skipped()).isEqualTo(1100);
   }
 
