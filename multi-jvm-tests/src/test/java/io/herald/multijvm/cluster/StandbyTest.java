@@ -18,6 +18,7 @@ import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.ReceivedMessage;
+import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -32,8 +33,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Follows {@code docs/guide/standby.md} under traffic: switches three nodes over and back, and then
- * promotes a standby while they still run.
+ * Follows {@code docs/guide/standby.md} under traffic: switches three nodes over, in a campaign
+ * also back, and then promotes a standby while they still run.
  */
 @Tag("long")
 @HeraldOnly("has no backups")
@@ -78,11 +79,13 @@ class StandbyTest {
     clients.start();
 
     switchOver(a, b, files.resolve("site-a"));
-    for (ClusterNode node : a.nodes()) {
-      WorkDirectory.delete(node.dataPath());
+    if (Volume.isLong()) {
+      for (ClusterNode node : a.nodes()) {
+        WorkDirectory.delete(node.dataPath());
+      }
+      switchOver(b, a, files.resolve("site-b"));
     }
-    switchOver(b, a, files.resolve("site-b"));
-    promoteWhileRunning(a, files.resolve("site-a-again"));
+    promoteWhileRunning(Volume.isLong() ? a : b, files.resolve("last-site"));
   }
 
   private void switchOver(TestCluster from, TestCluster to, Path destination) throws Exception {

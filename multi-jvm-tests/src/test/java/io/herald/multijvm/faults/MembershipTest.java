@@ -42,6 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
  * a phase to {@link Journey#strike}. {@code -Dfaults.seed=N} selects other victims.
  */
 @Tag("long")
+@Tag("campaign")
 @HeraldOnly("has no replication")
 @StartsCluster
 class MembershipTest {
@@ -74,7 +75,6 @@ class MembershipTest {
   }
 
   @RepeatedTest(3)
-  @Tag("campaign")
   void withOtherVictimsAndInterruptions() throws Exception {
     play(Long.getLong("faults.seed", System.nanoTime()));
   }
