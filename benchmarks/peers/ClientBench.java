@@ -115,7 +115,7 @@ public final class ClientBench {
     File file = new File(args[8]);
     ObjectMapper mapper = new ObjectMapper();
     ObjectNode root = mapper.createObjectNode().put("rounds", rounds).put("seconds", seconds);
-    String broker = file.getName().replace(".json", "");
+    String broker = file.getName().replaceFirst("\\..*", "");
     var schedule = new Schedule(broker, rounds, seconds, warmUp, root.putArray("loads"));
     for (String load : args[4].split(",")) {
       String name = "bench-" + load + "-" + System.nanoTime();

@@ -1,10 +1,11 @@
 #!/bin/bash
-# Measures Herald and its peers, one at a time, and writes the JSON for docs/performance.md.
+# Measures Herald and its peers, one at a time, and writes the JSON for docs/performance.md. It runs them
+# in one order and then in the reverse, so that a drift in the machine's speed affects all alike.
 #
 #   benchmarks/peers/compare.sh benchmarks/results [BROKER...]
 #   ./herald bench --report benchmarks/results
 #
-# BROKER is one or more of the names in $all below; the default is all of them (about 17 minutes).
+# BROKER is one or more of the names in $all below; the default is all of them (about 30 minutes).
 # Needs Linux, a built Herald, and nsqd, nats-server and rabbitmq-server in PATH. Maven
 # downloads Kafka and the client libraries. Everything listens on 127.0.0.1.
 set -eu
@@ -14,7 +15,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 : "${CHECKOUT:=$here/../..}"          # the Herald to measure
 : "${BENCH:=$CHECKOUT/herald bench}"  # its load generator
 : "${WORK:=$here/target}"             # libraries, logs and data; must be on the disk to measure
-: "${LOADS:=pub8,pubsub8,psync1,psync64}" "${ROUNDS:=3}" "${ROUND_SECONDS:=2}"
+: "${LOADS:=pub8,pubsub8,psync1,psync64}" "${ROUNDS:=2}" "${ROUND_SECONDS:=2}"
 : "${WARM_UP:=}"                      # seconds per load; overrides each broker's default below
 out=${1:?usage: compare.sh DIRECTORY [BROKER...]}
 shift
@@ -60,13 +61,13 @@ await_port() {
 
 bench() { # NAME PID_SUFFIX WARM_UP [OPTION...]: measures over the NSQ protocol
   $BENCH "$1=127.0.0.1:21150/21151$2" --only="$LOADS" --rounds="$ROUNDS" --seconds="$ROUND_SECONDS" \
-    --warm-up="${WARM_UP:-$3}" --json="$out/$1.json" "${@:4}"
+    --warm-up="${WARM_UP:-$3}" --json="$out/$1.$pass.json" "${@:4}"
 }
 client_bench() { # NAME CLIENT PORT REPLICAS PID WARM_UP: measures through a Java client
   # Without a higher priority (root only), the JIT compiler starves among 64 clients on two cores.
   java -Xms2g -Xmx2g -XX:+UseParallelGC -XX:ThreadPriorityPolicy=1 -XX:CompilerThreadPriority=-15 \
     -cp "$classpath" ClientBench "$2" "$3" "$4" "$5" \
-    "$LOADS" "$ROUNDS" "$ROUND_SECONDS" "${WARM_UP:-$6}" "$out/$1.json" 2>>"$WORK/logs/$broker.log"
+    "$LOADS" "$ROUNDS" "$ROUND_SECONDS" "${WARM_UP:-$6}" "$out/$1.$pass.json" 2>>"$WORK/logs/$broker.log"
 }
 
 start_herald() { # NODE FLAG...
@@ -171,8 +172,8 @@ measure() {
     rabbitmq) start_rabbitmq 1 && client_bench rabbitmq rabbitmq 21672 1 "$pid" 3 ;;
     nats) start_nats 1 "" && client_bench nats nats 21222 1 "$pid" 3 ;;
     nats-fsync) start_nats 1 "sync_interval: always" && client_bench nats-fsync nats 21222 1 "$pid" 2 ;;
-    herald3) # the first pass only warms up, so that no load is measured in the first minute
-      start_herald3 && ROUNDS=1 bench herald3 "" 12 --at-leader >/dev/null && rm "$out/herald3.json" &&
+    herald3) # the first call only warms up, so that no load is measured in the first minute
+      start_herald3 && ROUNDS=1 bench herald3 "" 12 --at-leader >/dev/null && rm "$out/herald3.$pass.json" &&
         bench herald3 "" 5 --at-leader
       ;;
     kafka3)
@@ -207,13 +208,17 @@ END
 stop
 
 status=0
-for broker in ${*:-$all}; do
-  echo "$(date +%T) $broker"
-  mkdir -p "$data"
-  rm -f "$out/$broker.json"
-  cp "$WORK/setup.json" "$out"
-  : >"$WORK/logs/$broker.log"
-  measure || { status=1 && echo "$broker failed; see $WORK/logs/$broker.log" >&2; }
-  stop
+order=$(tr ' ' '\n' <<<"${*:-$all}")
+for pass in 1 2; do
+  for broker in $order; do
+    echo "$(date +%T) $broker"
+    mkdir -p "$data"
+    rm -f "$out/$broker.$pass.json"
+    cp "$WORK/setup.json" "$out"
+    : >"$WORK/logs/$broker.log"
+    measure || { status=1 && echo "$broker failed; see $WORK/logs/$broker.log" >&2; }
+    stop
+  done
+  order=$(tac <<<"$order")
 done
 exit $status

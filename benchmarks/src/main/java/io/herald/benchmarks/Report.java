@@ -2,16 +2,15 @@ package io.herald.benchmarks;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.math.MathContext;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.DoubleSummaryStatistics;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -114,7 +113,7 @@ final class Report {
       return name().startsWith("HERALD");
     }
 
-    /** The name of the broker in the JSON, and of its file. */
+    /** The name of the broker in the JSON. */
     String key() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
@@ -139,22 +138,21 @@ final class Report {
     }
   }
 
-  private final Map<String, JsonNode> files = new HashMap<>();
+  private final List<JsonNode> results = new ArrayList<>(); // one per file and load
+  private final JsonNode setup;
 
   Report(Path directory) throws IOException {
+    Path setupFile = directory.resolve("setup.json");
+    if (Files.notExists(setupFile)) {
+      throw new IllegalArgumentException(directory + " has no setup.json");
+    }
     ObjectMapper mapper = new ObjectMapper();
     try (DirectoryStream<Path> all = Files.newDirectoryStream(directory, "*.json")) {
       for (Path file : all) {
-        files.put(file.getFileName().toString(), mapper.readTree(file.toFile()));
+        mapper.readTree(file.toFile()).path("loads").forEach(results::add);
       }
     }
-    if (file("setup").isMissingNode()) {
-      throw new IllegalArgumentException(directory + " has no setup.json");
-    }
-  }
-
-  private JsonNode file(String name) {
-    return files.getOrDefault(name + ".json", MissingNode.getInstance());
+    setup = mapper.readTree(setupFile.toFile());
   }
 
   /** Rewrites the page and the chart in this checkout. */
@@ -165,7 +163,7 @@ final class Report {
   }
 
   String chart() {
-    return new Chart(this).svg(file("setup").path("machine").asText().replaceAll(" \\(.*", ""));
+    return new Chart(this).svg(setup.path("machine").asText().replaceAll(" \\(.*", ""));
   }
 
   /** Returns the page with new results between its markers. */
@@ -178,7 +176,7 @@ final class Report {
     return page.substring(0, begin) + BEGIN + markdown() + page.substring(end);
   }
 
-  private static String describe(JsonNode setup) {
+  private String describe() {
     StringJoiner versions = new StringJoiner(", ");
     for (Map.Entry<String, JsonNode> version : setup.path("versions").properties()) {
       versions.add(version.getKey() + " " + version.getValue().asText());
@@ -193,7 +191,7 @@ final class Report {
 
   private String markdown() {
     return TEMPLATE.formatted(
-        describe(file("setup")),
+        describe(),
         table(List.of(Load.values()), broker -> true, this::throughputCell),
         table(List.of(Load.values()), broker -> broker.group != Group.REPLICATED, this::cpuCell),
         table(List.of(Load.PSYNC64, Load.PSYNC1), broker -> true, this::latencyCell));
@@ -254,7 +252,7 @@ final class Report {
   /** Empty if the value was not measured, which the JSON records as 0 or not at all. */
   private Optional<Range> range(String broker, String load, ToDoubleFunction<JsonNode> value) {
     DoubleSummaryStatistics rounds = new DoubleSummaryStatistics();
-    for (JsonNode result : file(broker).path("loads")) {
+    for (JsonNode result : results) {
       if (result.path("load").asText().equalsIgnoreCase(load)) {
         for (JsonNode round : result.path("brokers").path(broker)) {
           rounds.accept(value.applyAsDouble(round));

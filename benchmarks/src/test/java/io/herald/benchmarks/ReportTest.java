@@ -23,15 +23,17 @@ class ReportTest {
   }
 
   @Test
-  void rangesSpanAllRoundsAndMissingResultsAreMarked(@TempDir Path results) throws Exception {
+  void rangesSpanAllRoundsAndPassesAndMissingResultsAreMarked(@TempDir Path results)
+      throws Exception {
     Files.writeString(results.resolve("setup.json"), "{}");
     String json =
         """
         {"loads": [{"load": "pub8", "brokers": {"%s": [
           {"messages": %s, "seconds": 1}, {"messages": %s, "seconds": 2}]}}]}
         """;
-    Files.writeString(results.resolve("herald.json"), json.formatted("herald", 3010, 2000));
-    Files.writeString(results.resolve("rabbitmq.json"), json.formatted("rabbitmq", 500, 4000));
+    Files.writeString(results.resolve("herald.1.json"), json.formatted("herald", 3010, 4000));
+    Files.writeString(results.resolve("herald.2.json"), json.formatted("herald", 2000, 2000));
+    Files.writeString(results.resolve("rabbitmq.1.json"), json.formatted("rabbitmq", 500, 4000));
 
     String page = new Report(results).update("Before\n" + Report.BEGIN + Report.END + "After");
 
