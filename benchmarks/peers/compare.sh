@@ -150,7 +150,9 @@ start_nats() { # NODES JETSTREAM_SETTING
     spawn nats-server -c "$data/$n.conf"
   done
   await 'Server is ready' "$1"
-  [ "$1" = 1 ] || await 'new metadata leader\|new JetStream cluster metadata leader' 3
+  [ "$1" != 1 ] || return 0
+  await 'metadata leader' 1 &&
+    sleep 3 # the leader rejects streams until it has heard from its peers, and does not log when
 }
 
 measure() {
