@@ -53,7 +53,7 @@
 
   <properties>
     <!-- Herald's version; also set in client/spring/example, which is a separate project. -->
-    <revision>1.1.0</revision>
+    <revision>1.2.0</revision>
     <!-- Published modules set this to ossrh, which produces a POM without a parent. -->
     <flatten.mode>resolveCiFriendliesOnly</flatten.mode>
     <maven.deploy.skip>true</maven.deploy.skip>

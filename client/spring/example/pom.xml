@@ -17,7 +17,7 @@
   <name>Herald Spring Boot Example</name>
 
   <properties>
-    <herald.version>1.1.0</herald.version>
+    <herald.version>1.2.0</herald.version>
     <!-- The logs of the tests are in target/surefire-reports. -->
     <maven.test.redirectTestOutputToFile>true</maven.test.redirectTestOutputToFile>
   </properties>
