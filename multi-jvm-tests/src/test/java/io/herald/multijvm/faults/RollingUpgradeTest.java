@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Upgrades a replicated cluster from the {@link PreviousBuild} under load, with a rollback before
- * its new format is on.
+ * its new format is on. While this build has no new format, a rollback also works at the end.
  */
 @Tag("long")
 @HeraldOnly("has no replication")
@@ -32,6 +32,8 @@ import org.junit.jupiter.api.Test;
 class RollingUpgradeTest {
   private static final Duration LIMIT = Duration.ofMinutes(2);
   private static final int NEWEST = DataFormat.NEWEST.number();
+  private static final int PREVIOUS = PreviousBuild.FORMAT.number();
+  private static final boolean HAS_NEW_FORMAT = NEWEST > PREVIOUS;
   private static final List<String> THIS_BUILD = List.of();
 
   /** One in each data group, so that every request crosses nodes. */
@@ -51,7 +53,11 @@ class RollingUpgradeTest {
       ClusterNode last = cluster.nodes().get(2);
       last.stop();
       last.install(upgrade.previous());
-      assertThatThrownBy(last::start).hasMessageContaining("has format " + NEWEST);
+      if (HAS_NEW_FORMAT) {
+        assertThatThrownBy(last::start).hasMessageContaining("has format " + NEWEST);
+      } else {
+        last.start();
+      }
     }
   }
 
@@ -74,27 +80,34 @@ class RollingUpgradeTest {
 
     @Override
     public void strike(Stage stage) throws Exception {
+      List<ClusterNode> nodes = stage.cluster().nodes();
+      awaitFormat(nodes, PREVIOUS);
       replace(stage, 0, THIS_BUILD);
       replace(stage, 1, THIS_BUILD);
       operate(stage, "upgraded");
-      List<ClusterNode> nodes = stage.cluster().nodes();
       JsonNode format = nodes.get(0).lookup().get("/cluster").json().get("format");
-      assertThat(format.get("allowed").asInt()).isLessThan(NEWEST);
-      assertThat(format.get("waiting_for"))
-          .map(JsonNode::asText)
-          .contains(nodes.get(2).clusterAddress());
+      assertThat(format.get("allowed").asInt()).isEqualTo(PREVIOUS);
+      if (HAS_NEW_FORMAT) {
+        assertThat(format.get("waiting_for"))
+            .map(JsonNode::asText)
+            .contains(nodes.get(2).clusterAddress());
+      }
       replace(stage, 1, previous);
       operate(stage, "rolled-back");
       replace(stage, 2, THIS_BUILD);
       replace(stage, 1, THIS_BUILD);
-      for (ClusterNode node : nodes) {
-        expect(node.lookup(), "/cluster", json -> json.at("/format/in_use").asInt() == NEWEST);
-      }
+      awaitFormat(nodes, NEWEST);
       stage.go(300, 1500);
       assertThat(
               LiveFiles.containing(
                   nodes.get(0).dataPath().resolve("journal"), "CursorAdvanced@" + NEWEST))
           .isNotEmpty();
+    }
+  }
+
+  private static void awaitFormat(List<ClusterNode> nodes, int format) throws Exception {
+    for (ClusterNode node : nodes) {
+      expect(node.lookup(), "/cluster", json -> json.at("/format/in_use").asInt() == format);
     }
   }
 
@@ -133,6 +146,7 @@ class RollingUpgradeTest {
       expectMessages(next, "/channel/peek" + channel, 0);
       http.change("/channel/seek" + channel + "&to=beginning");
       expectMessages(next, "/channel/peek" + channel, PARTITIONS);
+      remindAndSchedule(http, next.http(), topic);
       http.change("/channel/pause" + channel);
       expect(
           next.http(),
@@ -144,6 +158,21 @@ class RollingUpgradeTest {
           () -> http.post("/topic/delete" + topic).status(),
           status -> status == 404);
     }
+  }
+
+  private static void remindAndSchedule(HttpProbe http, HttpProbe next, String topic)
+      throws Exception {
+    for (int key = 0; key < PARTITIONS; key++) {
+      String remind = "/pub" + topic + "&defer=3600000&key=cart" + key + "&once=cart" + key;
+      String id = http.change(remind, "reminder").header("Herald-Message-Id").orElseThrow();
+      next.change("/message/cancel" + topic + "&key=cart" + key);
+      expect(
+          http,
+          "/message/trace" + topic + "&id=" + id,
+          json -> json.at("/channels/0/state").asText().equals("canceled"));
+    }
+    http.change("/topic/schedule" + topic + "&name=leap&cron=0+0+29+2+*", "run");
+    expect(next, "/topic/schedule" + topic, json -> json.findValuesAsText("name").contains("leap"));
   }
 
   private static void inspect(ClusterNode node, String topic, String channel) throws Exception {

@@ -76,13 +76,19 @@ public final class HttpProbe {
    * may return these whenever a node or the store is slow.
    */
   public void change(String path) throws Exception {
+    change(path, "");
+  }
+
+  /** Like {@link #change(String)}, with a body. */
+  public Response change(String path, String body) throws Exception {
     Response answer =
         Await.until(
             path + " is answered",
             Duration.ofMinutes(2),
-            () -> post(path),
+            () -> post(path, body),
             seen -> seen.status() != 503 && seen.status() != 504);
     assertThat(answer.status()).as("%s: %s", path, answer.text()).isEqualTo(200);
+    return answer;
   }
 
   /** Waits until the channels have persisted their consumers' progress. */

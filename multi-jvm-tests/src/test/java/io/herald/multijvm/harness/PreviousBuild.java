@@ -3,6 +3,7 @@ package io.herald.multijvm.harness;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.herald.common.format.DataFormat;
 import io.herald.testkit.Await;
 import io.herald.testkit.JavaCommand;
 import java.io.File;
@@ -26,7 +27,10 @@ import java.util.zip.ZipFile;
  */
 public final class PreviousBuild {
   /** The newest release, which is the one with the newest {@code data-VERSION} samples. */
-  public static final String COMMIT = "f3816871b897cb83bffae317a2e8ede63d2c7889";
+  public static final String COMMIT = "65b397fae94c41e18a96e2210142de118e4450cd";
+
+  /** The newest data format of {@link #COMMIT}. */
+  public static final DataFormat FORMAT = DataFormat.V9;
 
   /** The modules that {@link #COMMIT} ships. */
   private static final List<String> MODULES =
@@ -40,6 +44,7 @@ public final class PreviousBuild {
           "console",
           "http-api",
           "lookup",
+          "node",
           "persistence",
           "protocol",
           "tools");

@@ -75,10 +75,12 @@ final class EveryFeature {
   private static final String CHANNEL_SETTINGS =
       "max-attempts=4&dead-letter-topic=failed&trace-one-in=3&unwanted=finish&envelope=cloudevents"
           + "&rate-limit=50&rate-limit-bytes=1MiB&skip=true&expire-unused=80h&order-by=json:a.b"
-          + "&order-on-failure=block";
+          + "&order-on-failure=block&retry-delay=3s&max-retry-delay=7m&msg-timeout=5m"
+          + "&max-msg-timeout=20m&max-in-flight=6";
 
   private final InetSocketAddress tcp;
   private final HttpProbe http;
+  private final StoredJobs jobs;
 
   /** The requests whose responses are recorded. */
   private final Set<String> queries = new TreeSet<>();
@@ -86,6 +88,7 @@ final class EveryFeature {
   EveryFeature(InetSocketAddress tcp, HttpProbe http) {
     this.tcp = tcp;
     this.http = http;
+    this.jobs = new StoredJobs(http);
   }
 
   /** Adds the settings that both the writer and the reader need. */
@@ -110,6 +113,7 @@ final class EveryFeature {
 
   /** Fills a new store; {@code hasFiles} is false for Cassandra, which has no archive. */
   void write(boolean hasFiles) throws Exception {
+    jobs.begin();
     writeSettings();
     writeMetadata();
     writeFailures();
@@ -120,11 +124,11 @@ final class EveryFeature {
     writeDelays(4);
     writeSnapshots();
     writeKeysForFirstChannel();
-    writeReminders();
-    writeSchedules();
+    jobs.write();
     if (hasFiles) {
       await("/topic/describe?topic=compressed", json -> json.get("disk_bytes").asInt() < 1 << 20);
       await("/topic/describe?topic=archived", json -> json.get("archived_bytes").asInt() > 0);
+      await("/topic/describe?topic=batches", json -> json.get("archived_bytes").asInt() > 0);
     }
   }
 
@@ -137,32 +141,6 @@ final class EveryFeature {
     http.change("/channel/create?topic=tailed&channel=tail%23ephemeral");
     http.change("/channel/delete?topic=tailed&channel=tail%23ephemeral");
     queries.add("/topic/describe?topic=tailed");
-  }
-
-  /** Markers in a block, in the manifest and in the open segment. */
-  private void writeReminders() throws Exception {
-    create("reminders", "archive=false");
-    queries.remove("/verify?topic=reminders"); // the reminders become due during the downtime
-    String remind = "/pub?topic=reminders&defer=" + StoredData.DOWNTIME.dividedBy(2).toMillis();
-    for (String key : List.of("0", "1100", "replaced", "kept")) {
-      post(remind + "&key=" + key, key);
-    }
-    for (int n = 0; n <= 1100; n++) {
-      http.change("/message/cancel?topic=reminders&key=" + n);
-      for (int padding = 0; n >= 1099 && padding < 3; padding++) {
-        post("/pub?topic=reminders", n + "-" + padding + PADDING);
-      }
-    }
-    post(remind + "&key=replaced&replace=true", "replacement");
-  }
-
-  private void writeSchedules() throws Exception {
-    create("scheduled", "");
-    for (String name : List.of("deleted", "leap")) {
-      send("/topic/schedule?topic=scheduled&cron=0+0+29+2+*&zone=Asia/Tokyo&name=" + name, name);
-    }
-    http.change("/topic/schedule/delete?topic=scheduled&name=deleted");
-    queries.add("/topic/schedule?topic=scheduled");
   }
 
   private void writeSettings() throws Exception {
@@ -355,6 +333,7 @@ final class EveryFeature {
     }
     JSON.writerWithDefaultPrettyPrinter()
         .writeValue(directory.resolve(RESPONSES).toFile(), responses);
+    jobs.record(directory);
     create("last", "");
     publish("last", "due", "&defer=" + StoredData.DOWNTIME.dividedBy(2).toMillis());
   }
@@ -374,18 +353,7 @@ final class EveryFeature {
     if (recorded.containsKey("/topic/describe?topic=tailed")) {
       assertThat(send("/pub?topic=tailed&once=0", "x").header("Herald-Duplicate")).contains("true");
     }
-    if (recorded.containsKey("/topic/describe?topic=reminders")) {
-      consume(
-          "reminders",
-          "kept",
-          "replacement",
-          "1099-0",
-          "1099-1",
-          "1099-2",
-          "1100-0",
-          "1100-1",
-          "1100-2");
-    }
+    jobs.verify(directory);
     useData();
   }
 
@@ -467,6 +435,11 @@ final class EveryFeature {
     consume("recreated", "new", "upgraded");
     await("/topic/describe?topic=held", json -> json.path("paused").asText().equals("false"));
     await("/verify", json -> json.path("consistent").asBoolean());
+  }
+
+  /** After {@link #verify} and a downtime of {@link StoredJobs#UNTIL_ALL_ARE_DUE}. */
+  void verifyLateReminders() throws Exception {
+    jobs.verifyLateReminders();
   }
 
   private void consume(String topic, String... bodies) throws IOException {

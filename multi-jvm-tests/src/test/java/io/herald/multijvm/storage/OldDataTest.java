@@ -1,5 +1,6 @@
 package io.herald.multijvm.storage;
 
+import static io.herald.multijvm.storage.StoredJobs.BATCH_LINES;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.datastax.oss.driver.api.core.CqlIdentifier;
@@ -66,9 +67,6 @@ class OldDataTest {
   /** A development build wrote this set, which has only what the format adds to a cluster. */
   private static final String FORMAT_9 = "data-format-9";
 
-  private static final List<String> BATCH_LINES =
-      IntStream.range(0, 1600).mapToObj(n -> n + " GET /orders 200".repeat(60)).toList();
-
   /** A time after a point of the continuous backup that has a topic which the next one lacks. */
   private static final String BEFORE_DELETION = "before-deletion";
 
@@ -78,24 +76,16 @@ class OldDataTest {
    */
   private static final Set<String> ONLY_IN_GOLDEN_FILES =
       Set.of(
-          "BacklogChanged",
-          "KeyBlocksChanged",
           "ManifestWithMarks",
-          "MarkersMoved",
-          "MarksKept",
           "MessagesWithMarks",
-          "ScheduleDeleted",
-          "SchedulesSet",
           "TopicWithSchedules",
           "CursorRewound",
           "MessagesLost",
           "MessagesWithOrigins",
           "PartitionRestored",
           "SegmentUnarchived",
-          "Timeline",
           "TopicDeleted",
-          "TopicRecovered",
-          "ChannelsConfirmed");
+          "TopicRecovered");
 
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();
 
@@ -200,6 +190,13 @@ class OldDataTest {
     assertThat(missing).as("add a step to EveryFeature, or list the type here").isEmpty();
   }
 
+  /** Only the leader of a replicated store compresses batches. */
+  @Test
+  void aSampleOfAReleaseHasCompressedBatches() throws IOException {
+    Path archive = StoredData.RESOURCES.resolve("data-1.1.0/replicated.zip");
+    assertThat(StoredData.find(archive, List.of("MessagesAppended+zstd"))).isNotEmpty();
+  }
+
   @ParameterizedTest
   @MethodSource("crashed")
   void anEmbeddedStoreIsReadAfterACrash(Path archive) throws Exception {
@@ -213,7 +210,7 @@ class OldDataTest {
   void anEmbeddedStoreIsReadAfterAShutdown(Path archive) throws Exception {
     StoredData data = unpack(archive);
     HeraldTool.run("verify", "--data-path=" + dataPath(0));
-    verifyAndRestart(data.atItsTime(embedded()));
+    verifyAndRestart(data, embedded());
   }
 
   @ParameterizedTest
@@ -335,7 +332,7 @@ class OldDataTest {
       }
     }
     SharedCassandra.applySchema(CASSANDRA.process(), keyspace); // as an upgrade does
-    verifyAndRestart(data.atItsTime(onKeyspace(keyspace)));
+    verifyAndRestart(data, onKeyspace(keyspace));
   }
 
   private void verify(LaunchOptions... nodes) throws Exception {
@@ -344,11 +341,12 @@ class OldDataTest {
     assertThat(processes).flatMap(ChildProcess::traced).isEmpty();
   }
 
-  private void verifyAndRestart(LaunchOptions node) throws Exception {
-    verify(node);
+  private void verifyAndRestart(StoredData data, LaunchOptions node) throws Exception {
+    verify(data.atItsTime(node));
     stopLast();
-    start(node);
+    start(data.after(StoredJobs.UNTIL_ALL_ARE_DUE).atItsTime(node));
     features.verifyChanges();
+    features.verifyLateReminders();
   }
 
   @Test
@@ -430,6 +428,7 @@ class OldDataTest {
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeCluster() throws Exception {
     startWriters(replica(0), replica(1), replica(2));
+    awaitWritersFormat();
     features.write(true);
     features.writeSegmentSnapshot();
     startWriters(replica(NODES));
@@ -450,11 +449,7 @@ class OldDataTest {
   @EnabledIfSystemProperty(named = WRITES, matches = ".+")
   void writeBatches() throws Exception {
     startWriters(replica(0), replica(1), replica(2));
-    HttpProbe lookup = new HttpProbe(addresses.get(0).lookupHttp());
-    Await.until(
-        () -> "format 9 is on",
-        LIMIT,
-        () -> lookup.get("/cluster").json().at("/format/in_use").asInt() >= 9);
+    awaitWritersFormat();
     http.change("/topic/create?topic=batches");
     http.change("/topic/config?topic=batches&local-retention-age=0s");
     http.change("/channel/create?topic=batches&channel=c");
@@ -505,6 +500,15 @@ class OldDataTest {
         .at("/series/0/published")
         .valueStream()
         .anyMatch(rate -> rate.asDouble() > 0);
+  }
+
+  private void awaitWritersFormat() throws Exception {
+    HttpProbe lookup = new HttpProbe(addresses.get(0).lookupHttp());
+    Await.until(
+        "the writer's newest format is on",
+        LIMIT,
+        () -> lookup.get("/cluster").json().at("/format/in_use").asInt(),
+        format -> format == PreviousBuild.FORMAT.number());
   }
 
   private ClusterProbe awaitSplitGroups(int nodes) throws Exception {
