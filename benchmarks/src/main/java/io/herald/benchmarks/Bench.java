@@ -83,6 +83,9 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--replicated")
   private boolean isReplicated;
 
+  @Option(names = "--fleet")
+  private boolean isFleet;
+
   private int rounds;
 
   private enum Signal {
@@ -124,7 +127,7 @@ public final class Bench implements Callable<Integer> {
       System.out.println("Updated " + Report.PAGE + " and " + Report.CHART);
       return 0;
     }
-    rounds = chosenRounds.orElse(isFeatures ? 1 : 3);
+    rounds = chosenRounds.orElse(isFeatures || isFleet ? 1 : 3);
     if (rounds < 1) {
       throw new IllegalArgumentException("--rounds must be at least 1");
     }
@@ -136,6 +139,8 @@ public final class Bench implements Callable<Integer> {
       new FeatureBench(only, rounds, scale).run(isReplicated ? 3 : 1);
     } else if (isReplicated) {
       throw new IllegalArgumentException("--replicated requires --features");
+    } else if (isFleet) {
+      new FleetBench(only, rounds).run(brokers.stream().map(Target::parse).toList());
     } else {
       measureBrokers();
     }
@@ -143,6 +148,10 @@ public final class Bench implements Callable<Integer> {
   }
 
   private void printList() {
+    if (isFleet) {
+      FleetCase.selected(only).forEach(each -> System.out.println(each.name()));
+      return;
+    }
     if (isFeatures) {
       FeatureBench.all().forEach(feature -> System.out.println(feature.name()));
       return;
