@@ -32,7 +32,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Compares the records that nodes exchange or store with those of each {@link DataFormat}. {@code
  * frozen-formats.txt} lists them for format 4, and each later format has a file with the lines that
  * it changes. Golden files cover the encodings themselves. {@code -Dherald.freeze=true} writes the
- * file of a new format.
+ * file of a format that is not released yet.
  */
 class FrozenFormatsTest {
   private static final String HERALD = "io.herald.";
@@ -184,12 +184,16 @@ class FrozenFormatsTest {
     return Rule.valueOf(key.substring(0, key.indexOf(' ')));
   }
 
-  /** Never replaces a file. */
+  /** Never replaces the file of a released format. */
   private List<String> frozenLines(DataFormat format, Map<String, String> earlier)
       throws IOException {
     String suffix = format == DataFormat.OLDEST ? "" : "-" + format.number();
     Path file = Path.of("src/test/resources/frozen-formats" + suffix + ".txt");
-    if (Boolean.getBoolean("herald.freeze") && Files.notExists(file)) {
+    if (format != DataFormat.NEWEST || !Files.notExists(file)) {
+      return Files.readAllLines(file);
+    }
+    file = file.resolveSibling("unreleased-format.txt");
+    if (Boolean.getBoolean("herald.freeze")) {
       Stream<String> changed =
           current.keySet().stream().filter(key -> !current.get(key).equals(earlier.get(key)));
       Files.write(file, changed.map(this::line).toList());

@@ -568,7 +568,7 @@ class TopicRestoreTest {
         .isGreaterThan(restored);
     try (NsqConnection consumer = node.consumer("u", "work", 2)) {
       Map<String, Integer> attempts = new TreeMap<>();
-      while (attempts.size() < 2) { // a last attempt is made alone
+      while (attempts.size() < 2) {
         ReceivedMessage each = next(consumer);
         attempts.put(each.text(), each.attempt());
         if (each.text().equals("failing")) {

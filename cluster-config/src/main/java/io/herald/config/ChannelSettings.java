@@ -56,7 +56,7 @@ public record ChannelSettings(
       Setting.of("max-attempts", ValueType.COUNT, 0)
           .within(0, ATTEMPTS_MAX)
           .describedAs(
-              "Number of delivery attempts after which a message moves to the dead-letter"
+              "Number of failures after which a message moves to the dead-letter"
                   + " topic; 0 = never; unset = 10 if consumers report failure reasons, as"
                   + " Herald's clients do, otherwise never.");
 
@@ -73,15 +73,14 @@ public record ChannelSettings(
       Setting.of("retry-delay", ValueType.DURATION, Duration.ZERO)
           .within(Duration.ZERO, YEAR)
           .describedAs(
-              "How long a message waits after its first requeue, timeout or disconnect. The wait"
+              "How long a message waits after its first failure. The wait"
                   + " doubles with each further failure, and varies by up to 20%; 0 = no wait.");
 
   static final Setting<Duration> MAX_RETRY_DELAY =
       Setting.of("max-retry-delay", ValueType.DURATION, Duration.ofHours(1))
           .within(Duration.ofMillis(1), YEAR)
           .describedAs(
-              "The longest wait before a retry while retry-delay is set, even if a consumer asks"
-                  + " for more.");
+              "The longest wait that retry-delay leads to. A consumer can ask for a longer one.");
 
   static final Setting<Duration> MSG_TIMEOUT =
       timeout("msg-timeout")

@@ -65,7 +65,7 @@ import java.util.function.Predicate;
  * Consuming over HTTP: one request receives messages, and later requests to any node finish,
  * requeue or touch them.
  */
-record ConsumeRoutes(Broker broker) {
+record ConsumeRoutes(Broker broker, Duration delayMax) {
   private static final int MESSAGES_MAX = 1000;
   private static final int MESSAGES_DEFAULT = 10;
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(20);
@@ -108,7 +108,7 @@ record ConsumeRoutes(Broker broker) {
    *
    * @param receipt proves in later requests that the caller received the message, since an ID can
    *     be guessed
-   * @param attempts the number of deliveries, including this one
+   * @param attempts its failures plus one, and at least 2 for a redelivery
    * @param timeoutAt when the message is redelivered, unless it is settled or touched
    * @param key the partition key; null if the publisher specified none
    */
@@ -184,8 +184,11 @@ record ConsumeRoutes(Broker broker) {
    *     belong to one of their messages
    */
   static void addTo(
-      RouteTable routes, Function<Exchange, Broker> brokers, Predicate<TopicName> hasAmbiguousIds) {
-    Function<Exchange, ConsumeRoutes> of = it -> new ConsumeRoutes(brokers.apply(it));
+      RouteTable routes,
+      Function<Exchange, Broker> brokers,
+      Duration delayMax,
+      Predicate<TopicName> hasAmbiguousIds) {
+    Function<Exchange, ConsumeRoutes> of = it -> new ConsumeRoutes(brokers.apply(it), delayMax);
     routes
         .addOwn("POST", "/channel/receive", CONSUME, it -> of.apply(it).receive(it))
         .addOwnReading(
@@ -295,9 +298,13 @@ record ConsumeRoutes(Broker broker) {
     }
     String given = query.find("reason").or(() -> dead).orElse("");
     String reason = given.substring(0, Math.min(given.length(), REASON_LENGTH_MAX));
-    if (reason.isEmpty() && dead.isEmpty()) {
-      reject(query, "id", "needs dead=TEXT or reason=TEXT; to requeue a message, use its receipt");
-      return settle(exchange, Settlement.REQUEUE);
+    boolean isPostponed = isPostponed(query);
+    if (reason.isEmpty() && dead.isEmpty() && !(isPostponed && query.find("id").isPresent())) {
+      reject(
+          query,
+          "id",
+          "needs dead=TEXT, reason=TEXT or postpone=true; to requeue a message, use its receipt");
+      return settle(exchange, isPostponed ? Settlement.POSTPONE : Settlement.REQUEUE);
     }
     if (dead.isPresent()) {
       reject(query, "delay", "cannot be combined with dead");
@@ -307,18 +314,35 @@ record ConsumeRoutes(Broker broker) {
     if (query.find("id").isEmpty()) {
       return settle(
           exchange,
-          (consumer, ids) -> new FailMessages(channel, ids, consumer, 0, delay, reason, isDenied));
+          (consumer, ids) ->
+              new FailMessages(channel, ids, consumer, 0, delay, reason, isDenied, false));
     }
+    long timestamp = timestamp(query, hasAmbiguousIds.test(topic));
+    return settleById(
+        exchange,
+        (consumer, ids) ->
+            new FailMessages(
+                channel, ids, consumer, timestamp, delay, reason, isDenied, isPostponed));
+  }
+
+  private static boolean isPostponed(QueryParameters query) {
+    boolean isPostponed = query.isTrue("postpone");
+    if (isPostponed) {
+      reject(query, "reason", "cannot be combined with postpone");
+      reject(query, "dead", "cannot be combined with postpone");
+    }
+    return isPostponed;
+  }
+
+  /** Applies a request to the message that a TCP consumer has in flight. */
+  private CompletionStage<HttpResponse> settleById(
+      Exchange exchange, BiFunction<Long, List<Long>, TopicRequest> request) {
+    QueryParameters query = exchange.query();
     reject(query, "receipt", "cannot be combined with id");
     reject(query, "delay", "cannot be combined with id; give it in the consumer's REQ");
-    long timestamp = timestamp(query, hasAmbiguousIds.test(topic));
     List<Long> id = query.messageIds(1);
-    return settle(
-            topic,
-            channel,
-            Map.of(new Recipient(MessageId.partition(id.get(0)), FailMessages.TCP_CONSUMER), id),
-            (consumer, ids) ->
-                new FailMessages(channel, ids, consumer, timestamp, delay, reason, isDenied))
+    Recipient recipient = new Recipient(MessageId.partition(id.get(0)), FailMessages.TCP_CONSUMER);
+    return settle(exchange.topic(), exchange.channel(), Map.of(recipient, id), request)
         .thenApplyAsync(
             outcome -> ifAny(outcome, "this message is not in flight to a TCP consumer"),
             exchange.runtime().executor());
@@ -345,11 +369,8 @@ record ConsumeRoutes(Broker broker) {
     return nanos;
   }
 
-  private static long delayMillis(QueryParameters query) {
-    return query
-        .duration("delay", Duration.ZERO, Duration.ofDays(365))
-        .orElse(Duration.ZERO)
-        .toMillis();
+  private long delayMillis(QueryParameters query) {
+    return query.duration("delay", Duration.ZERO, delayMax).orElse(Duration.ZERO).toMillis();
   }
 
   private CompletionStage<HttpResponse> settle(Exchange exchange, byte kind) {

@@ -177,7 +177,11 @@ public final class NsqdRoutes implements HttpSite {
         .addTo(routes);
     ConnectionRoutes.addTo(routes, broker.stats());
     boolean isShared = settings.settings().store().store().isShared();
-    ConsumeRoutes.addTo(routes, brokers, topic -> !isShared && isOnSeveralNodes(topic));
+    ConsumeRoutes.addTo(
+        routes,
+        brokers,
+        settings.settings().broker().maxReqTimeout(),
+        topic -> !isShared && isOnSeveralNodes(topic));
     BooleanSupplier hasIndependentNodes = () -> !isShared && hasPeers(status, lookupds);
     Supplier<StoreSettings> store =
         () -> status.settingsInEffect().orElse(settings.settings()).store();

@@ -27,10 +27,16 @@ public final class ChannelProtocol {
   /**
    * Removes a closed connection and requeues its in-flight messages.
    *
-   * @param isInterrupted whether Herald closed the connection, in which case its messages do not
-   *     count as failed
+   * @param isInterrupted whether its messages cannot have caused that, because Herald closed the
+   *     connection or the client has not received them
+   * @param hasResponded whether an HTTP consumer has got its messages, and may still settle them
    */
-  public record Unsubscribe(long consumer, boolean isInterrupted) implements Command, NodeMessage {}
+  public record Unsubscribe(long consumer, boolean isInterrupted, boolean hasResponded)
+      implements Command, NodeMessage {
+    public Unsubscribe(long consumer, boolean isInterrupted) {
+      this(consumer, isInterrupted, false);
+    }
+  }
 
   /**
    * Forwards a consumer's FIN, REQ, TOUCH and RDY commands.

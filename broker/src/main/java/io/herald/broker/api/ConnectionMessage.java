@@ -155,7 +155,8 @@ public sealed interface ConnectionMessage {
       String text = id + "failed ID not in flight";
       return switch (kind) {
         case Settlement.FINISH -> new Failure(ErrorCode.E_FIN_FAILED, "FIN " + text);
-        case Settlement.REQUEUE -> new Failure(ErrorCode.E_REQ_FAILED, "REQ " + text);
+        case Settlement.REQUEUE, Settlement.POSTPONE, Settlement.RETRY ->
+            new Failure(ErrorCode.E_REQ_FAILED, "REQ " + text);
         default -> new Failure(ErrorCode.E_TOUCH_FAILED, "TOUCH " + text);
       };
     }
@@ -199,7 +200,7 @@ public sealed interface ConnectionMessage {
 
   /**
    * A partition wants to retry messages alone. The connection stops and drains its other
-   * partitions, and then replies with {@link Settlement#ALONE}. Needs data format 6 between nodes.
+   * partitions, and then replies with {@link Settlement#ALONE}.
    *
    * @param reservation identifies this request; 0 ends the previous one
    */

@@ -18,10 +18,12 @@ import io.herald.persistence.PersistencePlugins;
 import io.herald.persistence.cursor.CursorEvent;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
+import io.herald.persistence.cursor.CursorEvent.CursorLeased;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.Lease;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -258,6 +260,16 @@ final class ChannelCursor {
   void drain(ChannelLedger ledger, Runnable then) {
     drainers.add(then);
     flush(ledger);
+  }
+
+  /** Stores the leases of a channel that is stopping. No flush follows, as it would end them. */
+  void lease(List<Lease> leases, Runnable then) {
+    if (leases.isEmpty() || kept == null || !leaderEpoch.isValid()) {
+      then.run();
+    } else {
+      suspend();
+      append(new CursorLeased(leases), then, then);
+    }
   }
 
   /** Makes all earlier flushes as durable as a publish, without waiting for the periodic fsync. */

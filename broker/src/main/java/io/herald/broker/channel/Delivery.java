@@ -29,6 +29,7 @@ import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.format.DataFormat;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
 import io.herald.config.ChannelSettings.Unwanted;
@@ -58,6 +59,8 @@ final class Delivery {
 
   /** How long messages that match no filter wait for a matching consumer to reconnect. */
   private static final long RECONNECT_MILLIS = 60_000;
+
+  private static final LogLimit CUT_DELAYS = new LogLimit(Duration.ofMinutes(1));
 
   private final ChannelContext context;
   private final TopicName topic;
@@ -444,8 +447,8 @@ final class Delivery {
     if (ledger.limitConsumers(now)) {
       publishConsumerStats();
     }
-    ledger.isolateSuspects(batches.hasUnread() && !batches.isStalled(), now);
-    outboxes.announceReservation(format);
+    ledger.isolateSuspects(batches.hasUnread() && !batches.isStalled());
+    outboxes.announceReservations();
     if (!isCaughtUp()) {
       offerWaiting(now);
     }
@@ -550,14 +553,19 @@ final class Delivery {
     if (!outboxes.isAnyInterested()) {
       return;
     }
-    boolean moreWaits =
-        !ledger.isPaused() && !isSuspended && !isRateLimited() && isAnyDeliverable();
-    outboxes.confirmReadyCounts(moreWaits, this::waitsFor);
+    boolean isOpen = !ledger.isPaused() && !isSuspended && !isRateLimited();
+    boolean isAnyDeliverable = isOpen && isAnyDeliverable();
+    Isolation isolation = ledger.isolation();
+    outboxes.confirmReadyCounts(
+        isAnyDeliverable || (isOpen && isolation.waitingCount() > 0),
+        consumer -> (isAnyDeliverable && waitsFor(consumer)) || isolation.isAnyFor(consumer));
   }
 
   /** Messages that match no consumer's filter must not take tokens from other partitions. */
   private boolean needsTokens() {
-    return ledger.isolation().reservation() != Isolation.NONE
+    Isolation isolation = ledger.isolation();
+    return (isolation.waitingCount() > 0
+            && consumers().stream().anyMatch(each -> isolation.isAnyFor(each.id())))
         || (isAnyDeliverable()
             && (!filters.isAny() || consumers().stream().anyMatch(each -> waitsFor(each.id()))));
   }
@@ -712,7 +720,8 @@ final class Delivery {
               born,
               now,
               (consumer, delivered, attempts) -> {
-                if (attempts >= Stuck.RETRYING_FROM_ATTEMPT) {
+                if (attempts > 1
+                    && ledger.view().failures(offset) + 1 >= Stuck.RETRYING_FROM_ATTEMPT) {
                   stats.set(RETRIED_AT, TimeUnit.MILLISECONDS.toNanos(now));
                 }
                 addToOutbox(consumer, frame(batch, position, attempts), offset, batch);
@@ -822,6 +831,21 @@ final class Delivery {
     @Override
     public void rejectedDelay() {
       memory.rejectedDelay();
+    }
+
+    @Override
+    public void cutDelay(long requestedMillis) {
+      String ending = CUT_DELAYS.suffix(NodeClock.monotonicNanos());
+      if (ending != null) {
+        context
+            .log()
+            .warn(
+                "{}: a consumer requeued a message for {} ms, so it waits only for"
+                    + " --max-req-timeout{}",
+                context.spec(),
+                requestedMillis,
+                ending);
+      }
     }
   }
 

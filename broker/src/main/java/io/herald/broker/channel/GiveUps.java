@@ -16,7 +16,7 @@ import java.util.Deque;
 
 /**
  * Counts and logs the FINs with which a client may have abandoned a message ({@link
- * ClientAttemptLimit}). Runs in its {@link Channel}.
+ * ClientLibraries}). Runs in its {@link Channel}.
  */
 final class GiveUps {
   /** What has become of such a message. */

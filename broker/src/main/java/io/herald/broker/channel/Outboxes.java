@@ -19,7 +19,6 @@ import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.SendWindow;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.Headers;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -29,7 +28,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
-import java.util.function.Supplier;
 
 /**
  * Tracks the consumers of a channel in one partition, and sends them their messages and the replies
@@ -48,8 +46,7 @@ final class Outboxes {
   /** Consumers that were told that no messages are waiting. They are notified when that changes. */
   private final Set<Outbox> listening = new LinkedHashSet<>();
 
-  private Outbox reserved; // the consumer that was asked to take messages alone; null if none
-  private long reservation = Isolation.NONE;
+  private Map<Long, Long> announced = Map.of(); // see Isolation.reservations
 
   Outboxes(int partition, ChannelLedger ledger, DeliveryMemory memory) {
     this.memory = memory;
@@ -63,6 +60,9 @@ final class Outboxes {
     if (replaced != null) {
       replaced.release();
     }
+    if (outboxes.get(consumer.id()).mayHaveAttemptLimit) {
+      ledger.mayGiveUp(consumer.id());
+    }
   }
 
   /** Removes and returns a consumer; null if there is none with this ID. */
@@ -74,7 +74,6 @@ final class Outboxes {
     gone.release();
     asking.removeIf(gone::equals);
     listening.remove(gone);
-    reserved = gone.equals(reserved) ? null : reserved;
     return gone.consumer;
   }
 
@@ -141,27 +140,19 @@ final class Outboxes {
     ledger.outputFull(outbox.id, outbox.isOverfull());
   }
 
-  /**
-   * Tells the consumers concerned if the ledger has reserved or released one.
-   *
-   * @param format a node that predates {@link Reserve} cannot drain its other partitions
-   */
-  void announceReservation(Supplier<DataFormat> format) {
-    Isolation isolation = ledger.isolation();
-    if (isolation.reservation() == reservation) {
+  /** Tells the consumers that the ledger has reserved or released. */
+  void announceReservations() {
+    Map<Long, Long> current = ledger.isolation().reservations();
+    if (current.equals(announced)) {
       return;
     }
-    if (reserved != null) {
-      reserved.tell(new Reserve(partition, Isolation.NONE));
+    for (Outbox outbox : outboxes.values()) {
+      long reservation = current.getOrDefault(outbox.id, Isolation.NONE);
+      if (reservation != announced.getOrDefault(outbox.id, Isolation.NONE)) {
+        outbox.tell(new Reserve(partition, reservation));
+      }
     }
-    reservation = isolation.reservation();
-    reserved = reservation == Isolation.NONE ? null : outboxes.get(isolation.consumer());
-    if (reserved != null && (reserved.isLocal || format.get().isAtLeast(DataFormat.V6))) {
-      reserved.tell(new Reserve(partition, reservation));
-    } else {
-      reserved = null;
-      isolation.confirm(reservation);
-    }
+    announced = current;
   }
 
   /** Queues this consumer for a reply from the next {@link #confirmReadyCounts}. */
@@ -246,7 +237,7 @@ final class Outboxes {
       this.stats = consumer.stats().partition(partition);
       this.delivered = delivered;
       this.mayHaveAttemptLimit =
-          ClientAttemptLimit.isPossible(consumer.stats().identity().userAgent(), headers);
+          ClientLibraries.mayGiveUp(consumer.stats().identity().userAgent(), headers);
     }
 
     /** Adds frames; adjacent ones are merged into one slice. */

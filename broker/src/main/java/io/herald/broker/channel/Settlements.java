@@ -33,17 +33,21 @@ final class Settlements {
   interface Listener {
     void finished(long offset);
 
-    /** A client may have abandoned this message; see {@link ClientAttemptLimit}. */
+    /** A client may have abandoned this message; see {@link ClientLibraries}. */
     void gaveUp(long offset, Subscriber consumer, GiveUps.Fate fate);
 
     /** A REQ was rejected, because too many messages are deferred. */
     void rejectedDelay();
+
+    /** A REQ has asked for more than max-req-timeout, and gets that maximum, as with nsqd. */
+    void cutDelay(long requestedMillis);
   }
 
   private final int partition;
   private final ChannelLedger ledger;
   private final Outboxes outboxes;
   private final Listener listener;
+  private final long delayMillisMax;
   private int failuresMax = NO_LIMIT;
   private boolean hasDeadLetterSettings;
   private boolean isEphemeral;
@@ -53,6 +57,7 @@ final class Settlements {
     this.ledger = ledger;
     this.outboxes = outboxes;
     this.listener = listener;
+    this.delayMillisMax = ledger.view().limits().maxReqTimeoutMillis();
   }
 
   void configure(TopicName topic, ChannelName name, ChannelSettings settings) {
@@ -94,7 +99,10 @@ final class Settlements {
       return false;
     }
     boolean isDenied = isDenied(request.isDeadLetterDenied());
-    if (isOnTcp && !request.isDead()) {
+    if (request.isPostponed()) {
+      ledger.postpone(offset); // its delay comes with the consumer's REQ
+      return true;
+    } else if (isOnTcp && !request.isDead()) {
       // Record the failure but leave the message in flight until the consumer sends its REQ.
       // If it were requeued now, that REQ could requeue a later delivery of the message.
       ledger.reportFailure(offset, isDenied ? NO_LIMIT : failuresMax, request.reason());
@@ -133,24 +141,37 @@ final class Settlements {
       case Settlement.FINISH -> onFinish(outbox, offset, now, failures);
       case Settlement.REQUEUE ->
           onRequeue(outbox, offset, argument, settlement.why(n), now, failures);
+      case Settlement.RETRY -> {
+        long delay = ledger.defaultDelay(offset, argument);
+        onRequeue(outbox, offset, delay, settlement.why(n), now, failures);
+      }
+      case Settlement.POSTPONE -> {
+        if (ledger.isInFlight(consumer, offset)) {
+          ledger.postpone(offset);
+        }
+        onRequeue(outbox, offset, argument, "", now, failures);
+      }
       case Settlement.TOUCH -> {
         noteHandled(outbox, offset);
         if (!ledger.touch(consumer, offset, now)) {
           notInFlight(consumer, kind, offset, failures);
         }
       }
-      case Settlement.ALONE -> ledger.isolation().confirm(argument);
-      default -> {
-        if (argument == Settlement.ELSEWHERE) {
-          ledger.readyElsewhere(consumer);
-        } else {
-          ledger.ready(consumer, (int) argument);
-        }
-        outbox.stats.set(READY, Math.max(0, argument));
-        if (kind == Settlement.READY_ANSWERED) {
-          outboxes.confirmLater(outbox);
-        }
-      }
+      case Settlement.ALONE -> ledger.isolation().confirm(consumer, argument);
+      case Settlement.BUSY_ELSEWHERE -> ledger.busyElsewhere(consumer, argument != 0);
+      default -> onReady(outbox, argument, kind == Settlement.READY_ANSWERED);
+    }
+  }
+
+  private void onReady(Outbox outbox, long count, boolean isAnswered) {
+    if (count == Settlement.ELSEWHERE) {
+      ledger.readyElsewhere(outbox.id);
+    } else {
+      ledger.ready(outbox.id, (int) count);
+    }
+    outbox.stats.set(READY, Math.max(0, count));
+    if (isAnswered) {
+      outboxes.confirmLater(outbox);
     }
   }
 
@@ -159,6 +180,10 @@ final class Settlements {
       listener.gaveUp(offset, outbox.consumer, giveUp(outbox, offset, now));
     } else if (ledger.finish(outbox.id, offset)) {
       listener.finished(offset);
+    } else if (!outbox.consumer.isPolled() && ledger.finishLate(outbox.id, offset)) {
+      ledger.respondedLate(outbox.id, false);
+      listener.finished(offset);
+      outboxes.publishAll();
     } else {
       notInFlight(outbox.id, Settlement.FINISH, offset, failures);
       return;
@@ -168,12 +193,12 @@ final class Settlements {
 
   private boolean mayBeGivingUp(Outbox outbox, long offset) {
     return needsAttemptCheck(outbox)
-        && ClientAttemptLimit.mayBeExceeded(
+        && ClientLibraries.mayBeGivingUp(
             ledger.attempts(outbox.id, offset), outbox.consumer.stats().handledAttempt());
   }
 
   private void noteHandled(Outbox outbox, long offset) {
-    if (needsAttemptCheck(outbox)) {
+    if (needsAttemptCheck(outbox) && ledger.isAnswerUnambiguous(outbox.id, offset)) {
       outbox.consumer.stats().handled(ledger.attempts(outbox.id, offset));
     }
   }
@@ -204,6 +229,9 @@ final class Settlements {
     boolean isDenied = isDenied(outbox.consumer.isDeadLetterDenied());
     if (requeue(consumer, offset, delay, why, isDenied, now)) {
       outbox.stats.add(REQUEUED, 1);
+      if (delay > delayMillisMax) {
+        listener.cutDelay(delay);
+      }
       if (isDenied && delay == Settlement.NEVER) {
         failures.add(Failure.deadLetterDenied(MessageId.of(partition, offset)));
       }
@@ -228,7 +256,7 @@ final class Settlements {
 
   /** Adds a "not in flight" error, unless the consumer dead-lettered the message over HTTP. */
   private void notInFlight(long consumer, byte kind, long offset, List<Failure> failures) {
-    ledger.respondedLate(consumer);
+    ledger.respondedLate(consumer, kind == Settlement.TOUCH);
     if (!ledger.deadLetters().takeAnswer(consumer, offset, kind != Settlement.TOUCH)) {
       failures.add(Failure.notInFlight(kind, offset < 0 ? -1 : MessageId.of(partition, offset)));
     }

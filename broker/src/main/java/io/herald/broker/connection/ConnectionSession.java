@@ -526,8 +526,7 @@ final class ConnectionSession {
     } else if (command instanceof Rdy rdy) {
       subscription.ready(rdy.count());
     } else if (command instanceof Req req) {
-      long delay = req.isDead() ? Settlement.NEVER : req.delayMillis();
-      subscription.settle(Settlement.REQUEUE, req.id(), delay, req.why());
+      subscription.requeue(req);
     } else if (command instanceof InvalidReq req) {
       subscription.reject(Reason.INVALID, Failure.invalidOption(req.id(), req.problem()));
     } else if (command instanceof Touch touch) {

@@ -31,6 +31,7 @@ import java.util.List;
  * @param messageIds whether an OK contains the message ID
  * @param timestamps whether the client asked if it may publish with timestamps
  * @param wantsSiteId whether the client asked for the ID that identifies this node's store
+ * @param postpones whether the client asked if REQ has the options postpone and default
  * @param readyCountMax the largest RDY that the client may send
  */
 record NegotiatedSettings(
@@ -45,6 +46,7 @@ record NegotiatedSettings(
     boolean messageIds,
     boolean timestamps,
     boolean wantsSiteId,
+    boolean postpones,
     int readyCountMax,
     HeaderFilter filter,
     Features features) {
@@ -54,6 +56,10 @@ record NegotiatedSettings(
   private static final int OUTPUT_BUFFER_BYTES_DEFAULT = 16 * 1024;
   private static final long OUTPUT_BUFFER_BYTES_MIN = 64;
   private static final long MESSAGE_TIMEOUT_MILLIS_MIN = 1000;
+
+  /** Some libraries always send nsqd's default, so this value is no choice of the application. */
+  private static final long NSQD_TIMEOUT_MILLIS = 60_000;
+
   private static final long DISABLED = -1;
   private static final int SAMPLE_RATE_MAX = 99;
   private static final int TAG_LENGTH_MAX = 100;
@@ -85,6 +91,7 @@ record NegotiatedSettings(
         OUTPUT_BUFFER_BYTES_DEFAULT,
         broker.outputBufferTimeout().toMillis(),
         Headers.Layout.NONE,
+        false,
         false,
         false,
         false,
@@ -158,6 +165,9 @@ record NegotiatedSettings(
     if (timestamps) {
       reply.put("timestamps", true);
     }
+    if (postpones) {
+      reply.put("postpone", true);
+    }
     if (wantsSiteId) {
       reply.put("site_id", siteId);
     }
@@ -188,6 +198,7 @@ record NegotiatedSettings(
       @JsonProperty("message_ids") boolean messageIds,
       @JsonProperty("timestamps") boolean timestamps,
       @JsonProperty("site_id") boolean siteId,
+      @JsonProperty("postpone") boolean postpone,
       @JsonProperty("max_rdy_count") long maxRdyCount,
       @JsonProperty("desired_tag") String desiredTag,
       @JsonProperty("ext_filter") ExtFilter extFilter) {
@@ -219,13 +230,16 @@ record NegotiatedSettings(
               current.messageTimeoutMillis,
               MESSAGE_TIMEOUT_MILLIS_MIN,
               broker.maxMsgTimeout().toMillis()),
-          current.hasOwnTimeout || msgTimeout != 0 || autoTouch,
+          current.hasOwnTimeout
+              || autoTouch
+              || (msgTimeout != 0 && msgTimeout != NSQD_TIMEOUT_MILLIS),
           bufferBytes,
           bufferMillis,
           headerLayout(),
           messageIds,
           timestamps,
           siteId,
+          postpone,
           readyCountMax(broker),
           filter(),
           features(broker, tlsOffered));

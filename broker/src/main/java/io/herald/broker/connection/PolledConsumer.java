@@ -27,6 +27,7 @@ import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.Pollers.Idle;
+import io.herald.broker.delivery.Isolation;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Settlement;
@@ -35,6 +36,7 @@ import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.format.DataFormat;
 import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
 import io.herald.protocol.message.Headers;
@@ -142,7 +144,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
    * A message for the client.
    *
    * @param consumer the consumer's unguessable ID, which the client needs to settle the message
-   * @param attempts the number of deliveries, including this one
+   * @param attempts its failures plus one, and at least 2 for a redelivery
    * @param key the partition key; empty = none
    * @param headers as JSON; empty = none
    * @param timeoutAtMillis when it is redelivered unless the client settles or touches it
@@ -218,6 +220,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   private final ClientMemory memory;
   private final ReceiveRequest request;
   private final Pollers.Poller poller;
+  private final boolean expectsReservation;
   private CompletableFuture<List<Received>> answer;
   private final long id;
   private final long timeoutMillis; // the client's or the node's, before the channel's settings
@@ -257,6 +260,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     this.id = Connections.nextSecretId();
     this.timeoutMillis = request.messageTimeout().orElse(node.settings.msgTimeout()).toMillis();
     this.poller = node.pollers.begin(request.topic(), request.channel(), request.client());
+    this.expectsReservation = poller.wasReserved.getAndSet(false);
     this.predecessor = poller.replaceIdle(Optional.empty());
     start();
   }
@@ -391,7 +395,8 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
 
   private Behavior<Object> onStopped() {
     // Unsubscribe as "interrupted", so that in-flight messages do not count as failed.
-    links.values().forEach(link -> link.channel.tell(new ChannelProtocol.Unsubscribe(id, true)));
+    var unsubscribe = new ChannelProtocol.Unsubscribe(id, true, phase == Phase.SETTLING);
+    links.values().forEach(link -> link.channel.tell(unsubscribe));
     node.connections.remove(id);
     if (phase != Phase.SETTLING) {
       poller.responded();
@@ -416,7 +421,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
       Optional.ofNullable(links.get(more.partition())).ifPresent(link -> link.mayHaveMore = true);
       shares.moreWaits(more.partition());
     } else if (message instanceof Reserve reserve) {
-      shares.reserve(reserve.partition(), reserve.reservation());
+      onReserve(reserve);
     } else if (message instanceof ChannelMoved moved) {
       onMoved(moved.partition());
     } else if (isRejoinRejected(message)) {
@@ -439,6 +444,13 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
       return Behaviors.stopped(); // the request was canceled or replaced, or the node is stopping
     }
     return proceed();
+  }
+
+  private void onReserve(Reserve reserve) {
+    if (reserve.reservation() != Isolation.NONE) {
+      poller.wasReserved.set(true);
+    }
+    shares.reserve(reserve.partition(), reserve.reservation());
   }
 
   private void onMoved(int partition) {
@@ -488,7 +500,8 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   /**
    * Sets the ready count. If the topic has an overflow partition, this first waits up to one tick
    * until all partitions are subscribed. Otherwise, low-priority messages could fill the response
-   * just by arriving first.
+   * just by arriving first. If a reservation is likely, it also waits for their replies, or a
+   * backlog in the other partitions would spoil every request for a message that must go alone.
    */
   private void requestMessages(boolean isOverdue) {
     if (hasRequested) {
@@ -496,7 +509,12 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     }
     OpenTopic topic = node.directory.find(request.topic());
     boolean hasOverflow = topic != null && topic.spec().hasOverflow();
-    if (isOverdue || !hasOverflow || links.size() >= topic.partitions().size()) {
+    boolean haveAllJoined = topic == null || links.size() >= topic.partitions().size();
+    boolean isReady =
+        expectsReservation
+            ? haveAllJoined && links.values().stream().allMatch(link -> link.unanswered == 0)
+            : haveAllJoined || !hasOverflow;
+    if (isOverdue || isReady) {
       hasRequested = true;
       int percent = hasOverflow ? topic.settings().overflowShare() : 0;
       // The overflow partition is guaranteed a percentage of the deliveries. Requests share no
@@ -562,6 +580,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
       link.inFlight = set.inFlight();
       link.mayHaveMore = set.moreWaits();
       shares.readySet(set.partition(), set.inFlight(), set.moreWaits());
+      requestMessages(false);
     }
   }
 
@@ -630,6 +649,10 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   private void reply() {
     phase = Phase.SETTLING;
     poller.responded();
+    List<Link> busy = links.values().stream().filter(link -> link.inFlight > 0).toList();
+    if (busy.size() > 1 && node.directory.has(DataFormat.V10)) {
+      busy.forEach(link -> send(link, Settlement.BUSY_ELSEWHERE, 1));
+    }
     expectsSuccessor = !messages.isEmpty();
     stopPredecessor();
     timers.cancel(Timer.TOO_LATE);

@@ -11,6 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Attributes the requests on a node to HTTP consumers. A connection does not identify a consumer,
@@ -39,6 +40,9 @@ final class Pollers {
     private String connection; // the remote address and port of its latest request
     private int subscriptions;
     private Idle idle; // null if there is none
+
+    /** Whether a partition has wanted its previous request for a message that must go alone. */
+    final AtomicBoolean wasReserved = new AtomicBoolean();
 
     private Poller(Group group, ClientStats first) {
       this.group = group;

@@ -16,12 +16,16 @@ import io.herald.broker.api.ConnectionMessage.Subscribed;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicsProtocol;
+import io.herald.broker.delivery.Isolation;
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.wire.FrameSlice;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.common.format.DataFormat;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand.Req;
 import io.herald.protocol.command.ClientCommand.Sub;
 import io.herald.protocol.frame.FrameEncoder;
 import io.herald.protocol.message.MessageId;
@@ -32,6 +36,7 @@ import java.util.Arrays;
 import java.util.Deque;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
+import java.util.stream.Stream;
 
 /**
  * The consuming half of a connection. A channel has one actor per partition, on any node, and the
@@ -98,6 +103,7 @@ public final class Subscription {
   private int slowRetries; // the backoff step; reset once every partition is subscribed
   private int restarts;
   private boolean isStopped;
+  private boolean isBusyStale; // whether reportBusy may have news
   private int nextReadyCount = NO_READY_COUNT; // the latest RDY, until send() applies it
   private long unacknowledgedBytes; // total across all links
   private long unrequestedBytes; // command bytes for which no acknowledgment was requested yet
@@ -115,6 +121,9 @@ public final class Subscription {
     Settlement settlement = new Settlement();
     boolean isSettling; // whether the settlement contains a FIN, REQ or TOUCH
     long writtenBytes; // bytes written to the socket but not yet reported to the channel
+    long unanswered; // deliveries that the client has neither finished nor requeued
+    boolean isBusyElsewhere; // what the channel was last told
+    boolean isReserved;
     long unrequestedBytes; // size of the commands since the last acknowledgment request
 
     /** For each acknowledgment requested from the channel, the size of the commands it covers. */
@@ -212,11 +221,43 @@ public final class Subscription {
     } else if (message instanceof MoreWaits more) {
       shares.moreWaits(more.partition());
     } else if (message instanceof Reserve reserve) {
-      shares.reserve(reserve.partition(), reserve.reservation());
+      reserve(reserve);
     } else if (message instanceof ChannelMoved moved) {
       moved(moved.partition(), moved.channel());
     } else {
       throw new AssertionError("unhandled " + message);
+    }
+  }
+
+  private void reserve(Reserve reserve) {
+    Link link = link(reserve.partition());
+    if (link != null) {
+      link.isReserved = reserve.reservation() != Isolation.NONE;
+      isBusyStale = true;
+    }
+    shares.reserve(reserve.partition(), reserve.reservation());
+  }
+
+  /**
+   * Tells the channels whether the client also has messages of other partitions, which they need to
+   * know to blame a message for a timeout or disconnect. Once per tick is often enough for that.
+   */
+  private void reportBusy() {
+    isBusyStale = false;
+    if (linkCount < 2 || !context.directory().has(DataFormat.V10)) {
+      return;
+    }
+    long unanswered = Stream.of(links).mapToLong(link -> link == null ? 0 : link.unanswered).sum();
+    for (Link link : links) {
+      if (link == null || link.channel == null) {
+        continue;
+      }
+      boolean isBusy = unanswered > link.unanswered;
+      if (isBusy != link.isBusyElsewhere && (!isBusy || link.unanswered > 0 || link.isReserved)) {
+        link.isBusyElsewhere = isBusy;
+        add(link, Settlement.BUSY_ELSEWHERE, 0, isBusy ? 1 : 0, "");
+        sendSettlement(link);
+      }
     }
   }
 
@@ -388,6 +429,32 @@ public final class Subscription {
     }
   }
 
+  void requeue(Req req) {
+    boolean hasFormat = context.directory().has(DataFormat.V10);
+    String problem = req.intent() == Req.Intent.POSTPONE ? postponeProblem(req, hasFormat) : "";
+    if (!problem.isEmpty()) {
+      reject(Reason.INVALID, Failure.invalidOption(req.id(), problem));
+      return;
+    }
+    byte kind =
+        switch (req.intent()) {
+          case PLAIN, DEAD -> Settlement.REQUEUE;
+          case POSTPONE -> Settlement.POSTPONE;
+          case DEFAULT_DELAY -> hasFormat ? Settlement.RETRY : Settlement.REQUEUE;
+        };
+    long delay = req.intent() == Req.Intent.DEAD ? Settlement.NEVER : req.delayMillis();
+    settle(kind, req.id(), delay, req.why());
+  }
+
+  private String postponeProblem(Req req, boolean hasFormat) {
+    if (!hasFormat) {
+      return "postpone: " + BrokerException.needs(DataFormat.V10).getMessage();
+    }
+    return req.delayMillis() > context.settings().maxReqTimeout().toMillis()
+        ? "postpone: the delay must be at most --max-req-timeout"
+        : "";
+  }
+
   /** Handles FIN, REQ or TOUCH, identified by its {@link Settlement} kind. */
   void settle(byte kind, long messageId, long argument, String why) {
     Link link = messageId == MessageId.NONE ? null : link(MessageId.partition(messageId));
@@ -396,6 +463,8 @@ public final class Subscription {
     } else {
       add(link, kind, MessageId.offset(messageId), argument, why);
       link.isSettling = true;
+      link.unanswered -= kind != Settlement.TOUCH && link.unanswered > 0 ? 1 : 0;
+      isBusyStale = true;
     }
   }
 
@@ -450,6 +519,8 @@ public final class Subscription {
       run.bytes += slice.sizeBytes();
       outbound.send(slice);
     }
+    link.unanswered += isStopped ? 0 : count; // after CLS, the client may have stopped reading
+    isBusyStale = true;
     shares.delivered(deliver.partition(), count);
     consumer.stats().delivered(count);
   }
@@ -480,13 +551,17 @@ public final class Subscription {
   }
 
   boolean needsTick() {
-    return retryInTicks > 0 || shares.needsTick() || needsAnswers();
+    return retryInTicks > 0
+        || shares.needsTick()
+        || needsAnswers()
+        || (isBusyStale && linkCount > 1);
   }
 
   /** Advances {@link ReadyShares} by one tick and retries subscriptions that are due. */
   void tick() {
     readOverflowShare();
     shares.tick();
+    reportBusy();
     if (needsAnswers()) {
       requestAnswers();
     }
@@ -535,9 +610,12 @@ public final class Subscription {
   }
 
   void ended(boolean isInterrupted) {
+    reportBusy();
     for (Link link : links) {
       if (link != null && link.channel != null) {
-        link.channel.tell(new ChannelProtocol.Unsubscribe(consumer.id(), isInterrupted));
+        // If the client owes no answer, then what is in flight has not reached it in time.
+        boolean isBlameless = isInterrupted || link.unanswered == 0;
+        link.channel.tell(new ChannelProtocol.Unsubscribe(consumer.id(), isBlameless));
       }
     }
   }

@@ -13,6 +13,7 @@ import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.DeferredSpan;
+import io.herald.persistence.cursor.Lease;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.timeline.MessageEvent;
 import io.herald.protocol.message.MessageBatch.Deferrals;
@@ -61,7 +62,7 @@ public final class ChannelLedger {
   /** Receives redeliveries and deliveries of deferred messages. */
   @FunctionalInterface
   public interface RedeliverySink {
-    /** Delivers a message to a consumer; {@code attempts} is 1 to 65,535. */
+    /** Delivers a message to a consumer; {@code attempts} is what it is shown, 1 to 65,535. */
     void deliver(long consumer, long offset, int attempts);
   }
 
@@ -101,7 +102,10 @@ public final class ChannelLedger {
     this(limits, recovered, random, rule, Policy.NONE);
   }
 
-  /** Recovers a ledger from a stored cursor. Unfinished messages will be redelivered. */
+  /**
+   * Recovers a ledger from a stored cursor. Unfinished messages will be redelivered. The caller
+   * must {@link #resume} the cursor's leases.
+   */
   public ChannelLedger(
       Limits limits, CursorState recovered, RandomGenerator random, Order rule, Policy policy) {
     this.limits = limits;
@@ -122,9 +126,6 @@ public final class ChannelLedger {
     redeliveries.recover(recovered, order);
     order.configure(rule);
     policy(policy);
-    if (policy.delaysRetries()) {
-      redeliveries.suspectRecovered();
-    }
   }
 
   // ---- consumers
@@ -161,7 +162,7 @@ public final class ChannelLedger {
 
   /**
    * Removes a consumer, requeues its messages immediately (nsqd waits for their timeout) and
-   * returns their number. They count as failed, because one of them may have crashed the consumer.
+   * returns their number. One of them may have crashed the consumer; see {@link Answers}.
    */
   public int removeConsumer(long consumer) {
     return remove(consumer, DeadLetterReason.LEFT);
@@ -182,7 +183,6 @@ public final class ChannelLedger {
     }
     int inFlight = gone.inFlight;
     window.releaseAll(gone, reason, respondedMillis);
-    isolation.consumerLeft(gone);
     dispatcher.remove(gone);
     deadLetters.consumerLeft(consumer);
     return inFlight;
@@ -201,6 +201,27 @@ public final class ChannelLedger {
 
   public void filter(long consumer, int filter) {
     dispatcher.find(consumer).filter = filter;
+  }
+
+  /** Records that a consumer's client may finish messages unprocessed after too many attempts. */
+  public void mayGiveUp(long consumer) {
+    dispatcher.find(consumer).mayGiveUp = true;
+  }
+
+  /** Records whether a consumer has unanswered deliveries from other partitions. */
+  public void busyElsewhere(long consumer, boolean isBusy) {
+    dispatcher.find(consumer).answers.isBusyElsewhere = isBusy;
+  }
+
+  /** Puts a recovered message in flight again. Its consumer must have been added. */
+  public void resume(Lease lease) {
+    int slot = messages.find(lease.offset());
+    if (messages.state(slot) == FETCHING) {
+      ConsumerShare consumer = dispatcher.find(lease.consumer());
+      dispatcher.delivered(consumer, 1);
+      int attempts = messages.attempts(slot);
+      window.put(consumer, lease.offset(), attempts, lease.sinceMillis(), lease.untilMillis());
+    }
   }
 
   /** Whether any waiting messages may match this consumer's filter. */
@@ -229,8 +250,12 @@ public final class ChannelLedger {
   }
 
   /** Records a FIN, REQ or TOUCH for a message that the consumer no longer has in flight. */
-  public void respondedLate(long consumer) {
-    dispatcher.slow.alive(dispatcher.find(consumer).client);
+  public void respondedLate(long consumer, boolean isTouch) {
+    ConsumerShare share = dispatcher.find(consumer);
+    dispatcher.slow.alive(share.client);
+    if (!isTouch) {
+      share.answers.answeredLate();
+    }
   }
 
   /**
@@ -253,13 +278,11 @@ public final class ChannelLedger {
   }
 
   /**
-   * Reserves a consumer for the messages that must be retried alone, or releases it. Call this
-   * before delivering, and then tell the consumer if the {@link #isolation} has changed.
+   * Holds consumers for the messages that must be retried in small groups, or releases them. Call
+   * this before delivering, and then tell the consumers of the {@link Isolation#reservations}.
    */
-  public void isolateSuspects(boolean hasUnread, long nowMillis) {
-    if (isolation.reservation() != Isolation.NONE || isolation.waitingCount() > 0) {
-      isolation.revise(nowMillis, isPaused(), hasUnread && !order.stopsReading());
-    }
+  public void isolateSuspects(boolean hasUnread) {
+    isolation.revise(isPaused(), hasUnread && !order.stopsReading());
   }
 
   public Isolation isolation() {
@@ -298,13 +321,9 @@ public final class ChannelLedger {
     window.policy = policy;
   }
 
-  /**
-   * Applies the policy to a consumer's timeout, and returns the result.
-   *
-   * @param givenMillis the consumer's own timeout if {@code isOwn}, and otherwise its node's
-   */
-  public long applyTimeout(long consumer, long givenMillis, boolean isOwn) {
-    long millis = window.policy.timeoutMillis(givenMillis, isOwn, limits);
+  /** Applies the policy to the timeout that a consumer has negotiated, and returns the result. */
+  public long applyTimeout(long consumer, long givenMillis, Policy.Timeout kind) {
+    long millis = window.policy.timeoutMillis(givenMillis, kind, limits);
     dispatcher.find(consumer).msgTimeoutMillis = millis;
     return millis;
   }
@@ -453,9 +472,9 @@ public final class ChannelLedger {
   public long[] takeRedeliveries(int max, boolean newMessagesWait, long nowMillis) {
     redeliveries.promoteDue(nowMillis);
     boolean newWait = newMessagesWait && !order.stopsReading();
-    long[] suspect = max > 0 && !window.isClosed() ? isolation.take() : Redeliveries.NOTHING;
-    if (suspect.length > 0) {
-      return suspect;
+    long[] suspects = isolation.take(Math.min(max, window.allowed()));
+    if (suspects.length > 0) {
+      return suspects;
     } else if (dispatcher.isFiltering()) {
       return capacity() > 0
           ? redeliveries.takeFiltered(max, newWait, nowMillis)
@@ -589,11 +608,11 @@ public final class ChannelLedger {
     return isDeferred && remove(offset);
   }
 
-  /** Whether a message of an ordered channel is unfinished and no delivery of it has failed. */
+  /** Whether a message of an ordered channel is unfinished and was never delivered. */
   private boolean waitsUntried(long offset) {
     int slot = messages.find(offset);
     return order.waiting.contains(offset)
-        || (order.isOn() && messages.state(slot) != FINISHED && messages.failures(slot) == 0);
+        || (order.isOn() && messages.state(slot) != FINISHED && !messages.wasDelivered(slot));
   }
 
   /**
@@ -644,6 +663,15 @@ public final class ChannelLedger {
     return window.finish(consumer, offset);
   }
 
+  /**
+   * Handles a FIN that comes after its timeout; returns whether it counts. It does from the third
+   * timeout on, unlike in nsqd. Otherwise, a job that always outlasts its timeout would be repeated
+   * forever, because shared losses bring no client to give up.
+   */
+  public boolean finishLate(long consumer, long offset) {
+    return window.finishLate(dispatcher.find(consumer), offset);
+  }
+
   /** Dead-letters an in-flight message that its client may have abandoned with a FIN. */
   public void deadLetterAbandoned(long offset) {
     window.giveUp(offset);
@@ -665,13 +693,11 @@ public final class ChannelLedger {
    * @return false if the message is not in flight to this consumer, or too many are deferred
    */
   public boolean requeue(long consumer, long offset, long delayMillis, long nowMillis) {
-    return requeue(consumer, offset, delayMillis, Integer.MAX_VALUE, "", nowMillis);
+    return requeue(consumer, offset, delayMillis, InFlightWindow.NO_LIMIT, "", nowMillis);
   }
 
   /**
-   * Handles REQ with a failure reason, which is recorded in the dead letter. If the message has an
-   * ordering key, later messages wait for it, so its delay is capped: at one second after the first
-   * failure, and at twice as much after each further one.
+   * Handles REQ with a failure reason, which is recorded in the dead letter.
    *
    * @param attemptsMax dead-letters the message after this many failed deliveries, even if the
    *     channel's limit is higher
@@ -684,12 +710,25 @@ public final class ChannelLedger {
       int limit = Math.min(attemptsMax, report.attemptsMax());
       return requeue(consumer, offset, delayMillis, limit, report.why(), nowMillis);
     }
-    boolean isDone =
-        window.requeue(consumer, offset, delayMillis, attemptsMax, !why.isEmpty(), nowMillis);
+    boolean isDone = window.requeue(consumer, offset, delayMillis, attemptsMax, nowMillis);
     if (isDone && !why.isEmpty()) {
       deadLetters.recordReason(offset, why, redeliveries.pressure);
     }
     return isDone;
+  }
+
+  /** Shortens a requeue delay that no application has chosen, if the message holds up its key. */
+  public long defaultDelay(long offset, long delayMillis) {
+    return window.defaultDelay(offset, delayMillis);
+  }
+
+  /**
+   * Keeps the current delivery of an in-flight message from counting as a failure, if it ends with
+   * a plain REQ, a timeout or a disconnect. The message then waits only as long as that REQ asks.
+   */
+  public void postpone(long offset) {
+    deadLetters.forgetReason(offset);
+    window.markPostponed(offset);
   }
 
   /**
@@ -704,12 +743,17 @@ public final class ChannelLedger {
     return window.isInFlight(consumer, offset);
   }
 
-  /** The attempt count of a message that this consumer has in flight; otherwise 0. */
+  /** Whether the message is in flight to this consumer, which owes no earlier answer for it. */
+  public boolean isAnswerUnambiguous(long consumer, long offset) {
+    return window.isAnswerUnambiguous(consumer, offset);
+  }
+
+  /** The attempts that this consumer was shown, if it has the message in flight; otherwise 0. */
   public int attempts(long consumer, long offset) {
     return window.attempts(consumer, offset);
   }
 
-  /** The highest attempt count that was delivered since this ledger was created. */
+  /** The highest attempt count that a consumer was shown since this ledger was created. */
   public int highestAttempt() {
     return window.highestAttempt;
   }
@@ -732,13 +776,15 @@ public final class ChannelLedger {
    * requeued messages are waiting and new messages have left some consumer capacity unused.
    */
   public long nextWakeMillis() {
-    if (isAllInFlight()) {
+    if (isolation.isStale) {
+      return 0;
+    } else if (isAllInFlight()) {
       return window.nextWakeMillis();
     } else if (redeliveries.hasUnusedCapacity(capacity())) {
       return 0;
     }
     long due = Math.min(redeliveries.deferred.nextDueMillis(), parked.nextWakeMillis(isPaused()));
-    return Math.min(Math.min(window.nextWakeMillis(), isolation.nextWakeMillis()), due);
+    return Math.min(window.nextWakeMillis(), due);
   }
 
   // ---- empty, seek and flush

@@ -4,11 +4,13 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 
 /**
  * Distributes messages among the consumers that have capacity, which is their unused ready count
- * unless {@link SlowConsumers} limits it or {@link Isolation} has reserved them.
+ * unless {@link SlowConsumers} or {@link Isolation} limits it.
  *
  * <p>As in nsqd, consumers take turns, so a batch is divided into equal runs. The nearest consumers
  * are served first. When a message is assigned individually, a redelivery goes to the consumer that
@@ -54,7 +56,7 @@ final class Dispatcher {
     long msgTimeoutMillis;
     final int sampleRate; // percent; 0 = no sampling
     final Ring ring;
-    final Silence silence = new Silence();
+    final Answers answers = new Answers();
 
     SlowConsumers.Client client;
     int filter; // filter number; 0 = none
@@ -62,8 +64,15 @@ final class Dispatcher {
     boolean isReadyElsewhere; // its whole RDY count is assigned to other partitions
     int limit = SlowConsumers.NO_LIMIT; // caps inFlight of a slow consumer
     int inFlight;
+    int inFlightPeak; // since it last had nothing in flight
     boolean isOutputFull;
-    boolean isReserved;
+    boolean mayGiveUp; // whether its client may have an attempt limit
+    int groupMax = Integer.MAX_VALUE; // the smallest group size among its suspects in flight
+    private NavigableMap<Integer, Integer> suspects; // their number by group size; null = none yet
+    boolean isHeld; // this field and the next three belong to Isolation
+    boolean isWithheld; // it gets only suspects
+    long reservation = Isolation.NONE;
+    boolean isConfirmed;
 
     ConsumerShare(long id, int slot, long msgTimeoutMillis, int sampleRate, Ring ring) {
       this.id = id;
@@ -74,7 +83,12 @@ final class Dispatcher {
     }
 
     int spare() {
-      return isOutputFull || isReserved ? 0 : Math.max(0, Math.min(readyCount, limit) - inFlight);
+      int most = Math.min(readyCount, Math.min(limit, groupMax));
+      return isOutputFull || isWithheld ? 0 : Math.max(0, most - inFlight);
+    }
+
+    boolean hasSuspects() {
+      return groupMax != Integer.MAX_VALUE;
     }
 
     /** Whether this slow consumer may get messages only because faster ones have no capacity. */
@@ -205,9 +219,19 @@ final class Dispatcher {
     recount(consumer, before);
   }
 
-  void reserve(ConsumerShare consumer, boolean isReserved) {
+  void withhold(ConsumerShare consumer, boolean isWithheld) {
     int before = consumer.spare();
-    consumer.isReserved = isReserved;
+    consumer.isWithheld = isWithheld;
+    recount(consumer, before);
+  }
+
+  /** Adds or removes a suspect, whose group size limits the consumer while it is in flight. */
+  void countSuspect(ConsumerShare consumer, int group, int change) {
+    int before = consumer.spare();
+    consumer.suspects = consumer.suspects == null ? new TreeMap<>() : consumer.suspects;
+    consumer.suspects.merge(group, change, (count, more) -> count == -more ? null : count + more);
+    consumer.groupMax =
+        consumer.suspects.isEmpty() ? Integer.MAX_VALUE : consumer.suspects.firstKey();
     recount(consumer, before);
   }
 
@@ -227,13 +251,18 @@ final class Dispatcher {
   }
 
   void delivered(ConsumerShare consumer, int count) {
+    int peak = consumer.inFlight == 0 ? 0 : consumer.inFlightPeak;
+    consumer.inFlightPeak = Math.max(peak, consumer.inFlight + count);
     slow.inFlightChanged(consumer.client, count);
     update(consumer, consumer.readyCount, consumer.inFlight + count, consumer.isOutputFull);
   }
 
-  /** Decrements a consumer's in-flight count. */
-  void released(ConsumerShare consumer) {
+  /** Decrements a consumer's in-flight count, for a message with these {@link Losses}. */
+  void released(ConsumerShare consumer, int losses) {
     delivered(consumer, -1);
+    if (Losses.group(losses) > 0) {
+      countSuspect(consumer, Losses.group(losses), -1);
+    }
   }
 
   /**

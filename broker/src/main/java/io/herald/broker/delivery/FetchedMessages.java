@@ -45,16 +45,15 @@ final class FetchedMessages {
       finishFetched(offset);
       changes.skipped(offset, offset + 1);
       return false;
-    } else if (dueMillis > 0 && messages.failures(slot) == 0 && reminders.isCanceled(offset)) {
+    } else if (dueMillis > 0 && !messages.wasDelivered(slot) && reminders.isCanceled(offset)) {
       finishFetched(offset);
       reminders.dropped(offset, nowMillis);
       return false;
     } else if (!order.admits(offset, slot)) {
       return false;
     } else if (redeliveries.capped(dueMillis, nowMillis) <= nowMillis
-        || messages.slots(slot).failures[UnfinishedMessages.index(slot)] > 0) {
-      // Deliver a message that has failed before even if the clock has gone back, because it was
-      // already due once. Check failures, not attempts: recovery may overcount attempts.
+        || messages.wasDelivered(slot)) {
+      // A message that was delivered has been due once, even if the clock has gone back since.
       return true;
     }
     redeliveries.deferAsNew(offset, dueMillis);
@@ -99,12 +98,13 @@ final class FetchedMessages {
       return Redelivery.UNWANTED;
     }
     dispatcher.slow.timeIs(nowMillis);
-    boolean isSuspect = redeliveries.isSuspect(slot);
+    int group = Losses.group(messages.losses(slot));
+    boolean isSuspect = group > 0;
     ConsumerShare consumer = null;
     if (!window.isClosed()) {
       consumer =
           isSuspect
-              ? isolation.pick(offset, wanted)
+              ? isolation.pick(offset, group, wanted)
               : dispatcher.pick(offset, isFirstDelivery, wanted);
     }
     if (consumer == null && isSuspect) {

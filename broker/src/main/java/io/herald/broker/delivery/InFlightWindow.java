@@ -6,6 +6,7 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.IN_FLIGH
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
 import io.herald.broker.delivery.FailureReasons.Report;
+import io.herald.broker.delivery.Losses.Blame;
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.timeline.MessageEvent;
@@ -21,11 +22,13 @@ import java.util.random.RandomGenerator;
  */
 final class InFlightWindow {
   /**
-   * The maximum requeue delay of a failed message with an ordering key, by attempt. Such a message
-   * blocks later messages with the same key.
+   * Limits a client's default requeue delay for a message with an ordering key, by its failures.
+   * Such a message blocks later messages with the same key.
    */
   private static final Backoff ORDERED_BACKOFF =
       new Backoff(Duration.ofSeconds(1), Duration.ofDays(12));
+
+  static final int NO_LIMIT = Integer.MAX_VALUE;
 
   private final Limits limits;
   private final UnfinishedMessages messages;
@@ -43,7 +46,7 @@ final class InFlightWindow {
   long timeouts; // this counter and the next two are totals since startup
   long requeues;
   long finishes;
-  int highestAttempt = 1;
+  int highestAttempt = 1; // that a consumer was shown
 
   /** Called from the ledger's constructor, after the fields read here have been assigned. */
   InFlightWindow(ChannelLedger ledger, RandomGenerator random) {
@@ -75,7 +78,12 @@ final class InFlightWindow {
 
   /** Whether delivery is currently blocked, regardless of consumer capacity. */
   boolean isClosed() {
-    return paused || allowance <= 0 || room() <= 0;
+    return allowed() <= 0;
+  }
+
+  /** How many messages may be delivered now, regardless of consumer capacity. */
+  int allowed() {
+    return paused ? 0 : Math.min(allowance, room());
   }
 
   /** How many more messages the channel's max-in-flight allows. */
@@ -99,26 +107,46 @@ final class InFlightWindow {
     long deadline = now + consumer.msgTimeoutMillis;
     long first = messages.end();
     changes.observe(MessageEvent.DELIVERED, first, first + count, consumer.id, 1);
-    messages.append(count, IN_FLIGHT, 1, consumer.slot, deadline, now);
+    messages.append(
+        count, IN_FLIGHT, 1, consumer.slot, deadline, now, consumer.answers.delivered());
     use(count);
     deadlineBound = Math.min(deadlineBound, deadline);
   }
 
-  /** Marks a message as in flight again and returns its new attempt count. */
+  /** Marks a message as in flight again, and returns the attempts that its consumer is shown. */
   int addAgain(ConsumerShare consumer, long offset, int slot, long now) {
     int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
-    long deadline = now + consumer.msgTimeoutMillis;
-    int failures = messages.failures(slot);
-    byte strikes = messages.strikes(slot);
-    messages.replace(slot, IN_FLIGHT, attempts, consumer.slot, deadline, now);
-    messages.strikes(slot, strikes);
-    messages.slots(slot).failures[UnfinishedMessages.index(slot)] = (char) failures;
+    put(consumer, offset, attempts, now, now + consumer.msgTimeoutMillis);
+    if (consumer.mayGiveUp && deadLetters.attemptsMax() > 0) {
+      messages.losses(slot, messages.losses(slot) | Losses.CAPPED);
+    }
     use(1);
-    highestAttempt = Math.max(highestAttempt, attempts);
+    observe(MessageEvent.DELIVERED, offset, consumer.id, attempts);
+    int shown = shownAttempts(slot);
+    highestAttempt = Math.max(highestAttempt, shown);
+    return shown;
+  }
+
+  /** Puts a message in flight. The consumer's in-flight count must already include it. */
+  void put(ConsumerShare consumer, long offset, int attempts, long since, long deadline) {
+    int slot = messages.find(offset);
+    MessageSlots slots = messages.slots(slot);
+    int i = UnfinishedMessages.index(slot);
+    messages.state(slots, i, IN_FLIGHT);
+    slots.attempts[i] = (char) attempts;
+    slots.consumer[i] = consumer.slot;
+    slots.sequence[i] = consumer.answers.delivered();
+    slots.delivered[i] = since;
+    slots.time[i] = deadline;
     deadlineBound = Math.min(deadlineBound, deadline);
     changes.changed(offset);
-    observe(MessageEvent.DELIVERED, offset, consumer.id, attempts);
-    return attempts;
+  }
+
+  /** Only a message's own failures may bring a client closer to giving up on it. */
+  private int shownAttempts(int slot) {
+    int attempts = Math.max(messages.failures(slot) + 1, Math.min(messages.attempts(slot), 2));
+    boolean isCapped = Losses.has(messages.losses(slot), Losses.CAPPED);
+    return Math.min(attempts, isCapped ? Limits.CLIENT_ATTEMPTS : ChannelLedger.ATTEMPTS_MAX);
   }
 
   boolean isInFlight(long consumer, long offset) {
@@ -127,7 +155,13 @@ final class InFlightWindow {
 
   int attempts(long consumer, long offset) {
     int slot = messages.find(offset);
-    return recipient(slot, consumer) == null ? 0 : messages.attempts(slot);
+    return recipient(slot, consumer) == null ? 0 : shownAttempts(slot);
+  }
+
+  boolean isAnswerUnambiguous(long consumer, long offset) {
+    int slot = messages.find(offset);
+    ConsumerShare recipient = recipient(slot, consumer);
+    return recipient != null && recipient.answers.isUnambiguous(messages.losses(slot));
   }
 
   boolean finish(long consumer, long offset) {
@@ -139,11 +173,38 @@ final class InFlightWindow {
     if (changes.isObserved()) {
       observe(MessageEvent.FINISHED, offset, consumer, messages.attempts(slot));
     }
-    dispatcher.slow.finished(
-        recipient.client, messages.slots(slot).delivered[UnfinishedMessages.index(slot)]);
-    dispatcher.released(recipient);
+    MessageSlots slots = messages.slots(slot);
+    int i = UnfinishedMessages.index(slot);
+    dispatcher.slow.finished(recipient.client, slots.delivered[i]);
+    recipient.answers.answered(slots.sequence[i], offset, slots.losses[i]);
+    dispatcher.released(recipient, slots.losses[i]);
     messages.finish(slot);
     changes.finished(offset);
+    finishes++;
+    return true;
+  }
+
+  boolean finishLate(ConsumerShare consumer, long offset) {
+    int slot = messages.find(offset);
+    if (messages.state(slot) == MessageSlots.FINISHED
+        || !consumer.answers.isAnyOverdue()
+        || Losses.timeouts(messages.losses(slot)) < Losses.TIMEOUTS_MAX
+        || (consumer.mayGiveUp && messages.failures(slot) >= Limits.CLIENT_ATTEMPTS)
+        || order.isOrdered(offset)) { // its key must wait for the consumer that has it now
+      return false;
+    }
+    int attempts = messages.attempts(slot);
+    if (messages.state(slot) == IN_FLIGHT) {
+      ConsumerShare other =
+          dispatcher.at(messages.slots(slot).consumer[UnfinishedMessages.index(slot)]);
+      other.answers.withdrawn();
+      dispatcher.released(other, messages.losses(slot));
+      messages.finish(slot);
+      changes.finished(offset);
+    } else if (!redeliveries.drop(offset, changes)) {
+      return false;
+    }
+    observe(MessageEvent.FINISHED, offset, consumer.id, attempts);
     finishes++;
     return true;
   }
@@ -151,12 +212,25 @@ final class InFlightWindow {
   /** Ends a delivery with a FIN that may not mean success. The caller decides what follows. */
   void giveUp(long offset) {
     int slot = messages.find(offset);
-    released(
-        offset, messages.slots(slot), UnfinishedMessages.index(slot), DeadLetterReason.GAVE_UP);
+    MessageSlots slots = messages.slots(slot);
+    released(offset, slots, UnfinishedMessages.index(slot), DeadLetterReason.GAVE_UP, Blame.OWN);
   }
 
-  boolean requeue(
-      long consumer, long offset, long delayMillis, int attemptsMax, boolean hasFailed, long now) {
+  /** Limits a delay that a client has chosen by default, if later messages wait for this one. */
+  long defaultDelay(long offset, long delayMillis) {
+    int slot = messages.find(offset);
+    return messages.state(slot) == IN_FLIGHT && order.isOrdered(offset)
+        ? Math.min(delayMillis, ORDERED_BACKOFF.exactDelay(messages.failures(slot)).toMillis())
+        : delayMillis;
+  }
+
+  /** Makes the current delivery of an in-flight message end without a failure, unless finished. */
+  void markPostponed(long offset) {
+    int slot = messages.find(offset);
+    messages.losses(slot, messages.losses(slot) | Losses.POSTPONED);
+  }
+
+  boolean requeue(long consumer, long offset, long delayMillis, int attemptsMax, long now) {
     int slot = messages.find(offset);
     if (recipient(slot, consumer) == null) {
       return false;
@@ -164,19 +238,17 @@ final class InFlightWindow {
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);
     long delay = Math.min(delayMillis, limits.maxReqTimeoutMillis());
-    if (hasFailed && order.isOrdered(offset)) {
-      delay = Math.min(delay, ORDERED_BACKOFF.exactDelay(slots.attempts[i] - 1L).toMillis());
-    }
-    int failures = slots.failures[i] + 1;
+    boolean isPostponed = attemptsMax == NO_LIMIT && Losses.has(slots.losses[i], Losses.POSTPONED);
+    int failures = slots.failures[i] + (isPostponed ? 0 : 1);
     if (failures >= attemptsMax) {
-      released(offset, slots, i, DeadLetterReason.REQUEUED);
+      released(offset, slots, i, DeadLetterReason.REQUEUED, Blame.OWN);
       deadLetters.add(offset, slots, i, DeadLetterReason.REQUEUED);
-    } else if (delay <= 0 || deadLetters.isExhausted(failures)) {
-      release(offset, slots, i, DeadLetterReason.REQUEUED, now, now);
-    } else if (policy.delaysRetries() || redeliveries.hasRoomToDefer(limits.maxDeferred())) {
-      released(offset, slots, i, DeadLetterReason.REQUEUED);
+    } else if (delay <= 0
+        || deadLetters.isExhausted(failures)
+        || redeliveries.hasRoomToDefer(limits.maxDeferred())) {
+      Blame blame = isPostponed ? Blame.POSTPONED : Blame.OWN;
       slots.delivered[i] = now;
-      retry(offset, slots, i, DeadLetterReason.REQUEUED, delay, now);
+      release(offset, slots, i, DeadLetterReason.REQUEUED, blame, delay, now);
     } else {
       return false;
     }
@@ -217,8 +289,11 @@ final class InFlightWindow {
           }
           if (slots.time[i] <= now) {
             timeouts++;
-            dispatcher.slow.timedOut(dispatcher.at(slots.consumer[i]));
-            release(offset, slots, i, DeadLetterReason.TIMED_OUT, now, now);
+            ConsumerShare consumer = dispatcher.at(slots.consumer[i]);
+            dispatcher.slow.timedOut(consumer);
+            Blame blame = consumer.answers.timedOut(slots.sequence[i], offset, consumer.inFlight);
+            slots.delivered[i] = now;
+            lose(offset, slots, i, DeadLetterReason.TIMED_OUT, blame, now);
           } else {
             deadlineBound = Math.min(deadlineBound, slots.time[i]);
           }
@@ -233,13 +308,18 @@ final class InFlightWindow {
   }
 
   void releaseAll(ConsumerShare consumer, DeadLetterReason reason, long now) {
-    if (consumer.inFlight == 0) {
+    int inFlight = consumer.inFlight;
+    if (inFlight == 0) {
       return;
     }
     messages.forEach(
         (offset, slots, i) -> {
           if (slots.state[i] == IN_FLIGHT && slots.consumer[i] == consumer.slot) {
-            release(offset, slots, i, reason, slots.delivered[i], now);
+            Blame blame =
+                reason == DeadLetterReason.LEFT
+                    ? consumer.answers.disconnected(offset, inFlight)
+                    : Blame.CONSUMER;
+            lose(offset, slots, i, reason, blame, now);
           }
         });
   }
@@ -270,7 +350,7 @@ final class InFlightWindow {
             return;
           }
           if (slots.state[i] == IN_FLIGHT) {
-            dispatcher.released(dispatcher.at(slots.consumer[i]));
+            dispatcher.released(dispatcher.at(slots.consumer[i]), slots.losses[i]);
           }
           messages.replace(messages.find(offset), MessageSlots.WAITING, 0, -1, 0, 0);
           redeliveries.resume(offset);
@@ -286,7 +366,7 @@ final class InFlightWindow {
             return;
           }
           if (slots.state[i] == IN_FLIGHT) {
-            dispatcher.released(dispatcher.at(slots.consumer[i]));
+            dispatcher.released(dispatcher.at(slots.consumer[i]), slots.losses[i]);
           }
           messages.finish(messages.find(offset));
         });
@@ -304,53 +384,85 @@ final class InFlightWindow {
     return recipient.id == consumer ? recipient : null;
   }
 
+  /** Ends a delivery that got no answer. What its consumer has reported over HTTP comes first. */
+  private void lose(
+      long offset, MessageSlots slots, int i, DeadLetterReason reason, Blame inferred, long now) {
+    Blame blame = inferred;
+    if (Losses.has(slots.losses[i], Losses.POSTPONED)) {
+      blame = Blame.POSTPONED;
+    } else if (reason != DeadLetterReason.NOT_FINISHED && deadLetters.report(offset) != null) {
+      blame = Blame.OWN;
+    }
+    release(offset, slots, i, reason, blame, 0, now);
+  }
+
+  /** Ends a delivery, and queues, defers or dead-letters its message. */
   private void release(
-      long offset, MessageSlots slots, int i, DeadLetterReason reason, long since, long now) {
-    released(offset, slots, i, reason);
-    slots.delivered[i] = since;
-    Report report = deadLetters.report(offset);
+      long offset,
+      MessageSlots slots,
+      int i,
+      DeadLetterReason reason,
+      Blame blame,
+      long requestedDelay,
+      long now) {
+    boolean hasFailed = released(offset, slots, i, reason, blame);
+    Report report = hasFailed ? deadLetters.report(offset) : null;
     if (report != null && slots.failures[i] >= report.attemptsMax()) {
       deadLetters.add(offset, slots, i, reason);
+    } else if (deadLetters.isExhausted(slots.failures[i])
+        || !redeliveries.hasRoomToDefer(limits.maxDeferred())) {
+      redeliveries.requeue(offset, slots, i, reason);
+    } else if (hasFailed) {
+      retry(
+          offset,
+          slots,
+          i,
+          policy.retryDelayMillis(slots.failures[i], requestedDelay, random),
+          now);
     } else {
-      retry(offset, slots, i, reason, 0, now);
+      retry(offset, slots, i, requestedDelay, now);
     }
     if (report != null) {
       deadLetters.recordReason(offset, report.why(), redeliveries.pressure);
     }
   }
 
-  /** Defers or queues a message whose delivery has ended. Only failures wait. */
-  private void retry(
-      long offset, MessageSlots slots, int i, DeadLetterReason reason, long requested, long now) {
-    boolean mayWait =
-        reason != DeadLetterReason.NOT_FINISHED
-            && !deadLetters.isExhausted(slots.failures[i])
-            && redeliveries.hasRoomToDefer(limits.maxDeferred());
-    long delay = mayWait ? policy.retryDelayMillis(slots.failures[i], requested, random) : 0;
+  private void retry(long offset, MessageSlots slots, int i, long delay, long now) {
     if (delay > 0) {
       messages.state(slots, i, DEFERRED);
       slots.time[i] = now + delay;
       redeliveries.noteDelay(delay);
       redeliveries.defer(offset, now + delay);
     } else {
-      redeliveries.requeue(offset, slots, i, reason);
+      redeliveries.resume(offset);
     }
   }
 
-  private void released(long offset, MessageSlots slots, int i, DeadLetterReason reason) {
+  /** Takes a message from its consumer, and returns whether it has failed. */
+  private boolean released(
+      long offset, MessageSlots slots, int i, DeadLetterReason reason, Blame blame) {
     ConsumerShare recipient = dispatcher.at(slots.consumer[i]);
+    int losses = slots.losses[i];
+    int failures = Losses.failures(losses, blame);
     observe(eventOf(reason), offset, recipient.id, slots.attempts[i]);
+    if (reason == DeadLetterReason.REQUEUED || reason == DeadLetterReason.GAVE_UP) {
+      recipient.answers.answered(slots.sequence[i], offset, losses);
+    }
     if (reason == DeadLetterReason.REQUEUED) {
       dispatcher.slow.requeued(recipient.client);
     }
-    dispatcher.released(recipient);
+    boolean isTimeout = reason == DeadLetterReason.TIMED_OUT;
+    slots.losses[i] = Losses.after(losses, blame, isTimeout, recipient.inFlightPeak);
+    dispatcher.released(recipient, losses);
     slots.time[i] = 0;
-    slots.strikes[i] = Strikes.after(slots.strikes[i], reason);
-    if (reason != DeadLetterReason.NOT_FINISHED) {
-      slots.failures[i] = (char) Math.min(slots.failures[i] + 1, slots.attempts[i]);
+    slots.failures[i] = (char) Math.min(slots.failures[i] + failures, slots.attempts[i]);
+    if (failures > 0 || blame == Blame.POSTPONED) {
       changes.changed(offset);
     }
-    redeliveries.notFinished(slots.attempts[i]);
+    if (failures > 0) {
+      redeliveries.failed(slots.attempts[i]);
+    }
+    return failures > 0;
   }
 
   private static MessageEvent eventOf(DeadLetterReason reason) {

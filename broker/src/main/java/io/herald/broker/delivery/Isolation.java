@@ -1,261 +1,189 @@
 package io.herald.broker.delivery;
 
 import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FETCHING;
-import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.FINISHED;
 
 import io.herald.broker.delivery.Dispatcher.ConsumerShare;
-import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.function.Predicate;
-import java.util.stream.LongStream;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Retries suspects ({@link Strikes}) one at a time, so that a message that crashes its consumer
- * does not use up the attempts of those that were in flight with it.
+ * Delivers suspects ({@link Losses}) in groups no larger than theirs, so that a message that
+ * crashes its consumer is found without failing the others.
  *
- * <p>While suspects wait, one consumer is <em>reserved</em> and gets no other messages. Its
- * connection drains its other partitions and then confirms the reservation.
+ * <p>Busy connections never have that few messages in flight. While suspects wait, some connections
+ * are therefore <em>held</em>, and get no other messages: as many as the suspects need, but at most
+ * half. Another connection takes suspects only if it has nothing else to do, and keeps half of the
+ * group free for new messages.
  *
- * <pre>
- *   reserved ──confirmed, nothing in flight──► fetching ──► in flight ──► next suspect, or released
- * </pre>
- *
- * <p>A reservation costs throughput, so other messages get as much time as the suspects have taken.
- * Suspects that have attempts to spare are cleared if isolating them takes too long.
+ * <p>A group of one must be alone in all partitions. The connection is <em>reserved</em> for that:
+ * it drains its other partitions, and then confirms the reservation.
  */
 public final class Isolation {
   /** The reservation number that stands for none. */
   public static final long NONE = 0;
 
-  /** Suspects are cleared after this much time. After an outage, there can be thousands. */
-  static final long TOTAL_MILLIS = Duration.ofMinutes(5).toMillis();
-
-  /** After this much time, other messages get their turn once the current suspect has ended. */
-  static final long TURN_MILLIS = 1000;
-
-  static final long DRAIN_MILLIS = 1000;
-
-  private static final int REPLACEMENTS_MAX = 20;
-  private static final long NO_OFFSET = -1;
-
-  private static final Comparator<ConsumerShare> BEST_FIRST =
-      Comparator.<ConsumerShare, SlowConsumers.Client>comparing(
-              each -> each.client, SlowConsumers.Client::compareFailures)
-          .thenComparingInt(each -> each.inFlight)
+  /** The choice is made again in each round, so a long job does not keep suspects waiting. */
+  private static final Comparator<ConsumerShare> SOONEST_FREE =
+      Comparator.<ConsumerShare, Boolean>comparing(each -> each.answers.isBehind())
+          .thenComparingInt(each -> each.inFlight + (each.answers.isBusyElsewhere ? 1 : 0))
+          .thenComparing(each -> !each.isHeld)
           .thenComparingInt(each -> each.slot);
 
   private final UnfinishedMessages messages;
   private final Redeliveries redeliveries;
+  private final NavigableMap<Integer, SetAside> suspects;
   private final Dispatcher dispatcher;
-  private ConsumerShare reserved; // null = none
-  private long number;
-  private boolean isConfirmed;
-  private boolean hasSuspect; // whether the reserved consumer's in-flight message is a suspect
-  private long fetched = NO_OFFSET;
-  private long revisedMillis;
-  private long totalMillis; // with a reservation, since no suspect was waiting
-  private long turnMillis; // the same, since other messages last had a turn
-  private long othersFirstUntilMillis;
-  private long othersFirstUntilCount; // of first deliveries
-  private long replaceAtMillis; // if the reserved consumer has not drained, and another is idle
-  private long clearAtMillis; // if it has not drained even then, because it has a long job
-  private int replacements; // since the last delivery
+  private final Map<Long, ConsumerShare> fetching = new LinkedHashMap<>(); // by offset
+  private List<ConsumerShare> held = new ArrayList<>();
+  private long lastReservation;
+  private boolean areOthersWaiting;
+  boolean isStale; // whether revise must be called without waiting for an event
 
   Isolation(UnfinishedMessages messages, Redeliveries redeliveries, Dispatcher dispatcher) {
     this.messages = messages;
     this.redeliveries = redeliveries;
+    this.suspects = redeliveries.suspects;
     this.dispatcher = dispatcher;
   }
 
-  /** The number of the current reservation, or {@link #NONE}. Numbers are never reused. */
-  public long reservation() {
-    return reserved == null ? NONE : number;
+  /** The numbers of the current reservations, by consumer ID. Numbers are never reused. */
+  public Map<Long, Long> reservations() {
+    return held.isEmpty()
+        ? Map.of()
+        : held.stream()
+            .filter(each -> each.reservation != NONE)
+            .collect(Collectors.toMap(each -> each.id, each -> each.reservation));
   }
 
-  /** The ID of the reserved consumer. There must be a reservation. */
-  public long consumer() {
-    return reserved.id;
+  /** Records that a reserved consumer has nothing in flight from other partitions. */
+  public void confirm(long consumer, long reservation) {
+    ConsumerShare share = dispatcher.find(consumer);
+    share.isConfirmed |= reservation != NONE && reservation == share.reservation;
   }
 
-  /** Records that the reserved consumer has nothing in flight from other partitions. */
-  public void confirm(long reservation) {
-    isConfirmed |= reservation == number;
-  }
-
-  /** The number of suspects that wait for the reserved consumer. */
   public int waitingCount() {
-    return redeliveries.suspects.size();
+    return suspects.isEmpty() ? 0 : suspects.values().stream().mapToInt(SetAside::size).sum();
   }
 
-  /** Reserves, replaces or releases a consumer. */
-  void revise(long now, boolean isPaused, boolean isNewWaiting) {
-    long elapsed = reserved == null ? 0 : Math.max(0, now - revisedMillis);
-    totalMillis += elapsed;
-    turnMillis += elapsed;
-    revisedMillis = now;
-    if ((hasSuspect && reserved.inFlight > 0) || isFetching()) {
+  /** Whether this consumer would get a waiting suspect if its ready count were higher. */
+  public boolean isAnyFor(long consumer) {
+    ConsumerShare share = dispatcher.find(consumer);
+    return share.isHeld ? nextGroup(share) > 0 : nextGroup(share) > 1 && !areOthersWaiting;
+  }
+
+  /** Holds and releases connections. */
+  void revise(boolean isPaused, boolean isNewWaiting) {
+    isStale = false;
+    if (held.isEmpty() && fetching.isEmpty() && suspects.isEmpty()) {
       return;
     }
-    boolean hasJustFailed = hasSuspect && reserved.client.hasFailed();
-    deliveryEnded();
-    if (totalMillis >= TOTAL_MILLIS || (reserved != null && now >= clearAtMillis)) {
-      redeliveries.clearSuspects();
-      totalMillis = 0;
-      clearAtMillis = Long.MAX_VALUE;
-    }
-    if (waitingCount() == 0) {
-      totalMillis = 0;
-      reserve(null);
-    } else if (isPaused || mustYield(now, isNewWaiting)) {
-      reserve(null);
-    } else if (reserved == null || hasJustFailed || !isEligible(reserved)) {
-      reserve(best(any -> true));
-    } else if (now >= replaceAtMillis && !isReady()) {
-      replaceIfAnotherIsIdle();
-    }
-    othersFirstUntilCount = reserved == null ? othersFirstUntilCount : 0; // a drain is not undone
-  }
-
-  private void deliveryEnded() {
-    if (!hasSuspect) {
+    fetching.keySet().removeIf(offset -> messages.state(messages.find(offset)) != FETCHING);
+    if (!fetching.isEmpty()) {
       return;
     }
-    hasSuspect = false;
-    if (messages.state(messages.find(reserved.silence.suspect)) != FINISHED) {
-      // As after any failed redelivery, other messages go first, so that a backoff can end.
-      othersFirstUntilCount = redeliveries.firstDeliveries() + Redeliveries.OTHERS_PER_FAILURE;
-    }
-    reserved.silence.ended(reserved.client.isSilent(), reserved.msgTimeoutMillis, revisedMillis);
-    if (turnMillis >= TURN_MILLIS) {
-      othersFirstUntilMillis = revisedMillis + turnMillis;
-      turnMillis = 0;
-    }
+    areOthersWaiting = redeliveries.isFirstDeliveryWaiting(isNewWaiting);
+    List<ConsumerShare> next = new ArrayList<>();
+    held.stream().filter(each -> isPresent(each) && each.hasSuspects()).forEach(next::add);
+    List<ConsumerShare> ready = dispatcher.consumers().stream().filter(Isolation::isReady).toList();
+    long allowed = Math.max(1, ready.size() / 2) - next.stream().filter(Isolation::isReady).count();
+    double needed =
+        suspects.keySet().stream()
+            .mapToDouble(group -> suspects.get(group).size() * 1.0 / group)
+            .sum();
+    next.addAll(
+        ready.stream()
+            .filter(each -> !next.contains(each) && nextGroup(each) > 0)
+            .sorted(SOONEST_FREE)
+            .limit(isPaused ? 0 : Math.max(0, Math.min(allowed, (long) Math.ceil(needed))))
+            .toList());
+    Stream.concat(held.stream(), next.stream()).forEach(each -> hold(each, next.contains(each)));
+    held = next;
   }
 
-  private boolean mustYield(long now, boolean isNewWaiting) {
-    boolean isFirstWaiting = redeliveries.isFirstDeliveryWaiting(isNewWaiting) || isFirstAside();
-    return (isFirstWaiting && redeliveries.firstDeliveries() < othersFirstUntilCount)
-        || (now < othersFirstUntilMillis
-            && (isFirstWaiting || redeliveries.isOrdinaryRetryWaiting()));
+  private boolean isPresent(ConsumerShare consumer) {
+    return consumer.equals(dispatcher.find(consumer.id));
   }
 
-  /** Whether a consumer that could be reserved has healthy messages set aside for its filter. */
-  private boolean isFirstAside() {
-    return dispatcher.isFiltering()
-        && dispatcher.consumers().stream()
-            .anyMatch(each -> redeliveries.isFirstDeliveryAside(each.filter) && isEligible(each));
+  private static boolean isReady(ConsumerShare consumer) {
+    return consumer.readyCount > 0 || consumer.isReadyElsewhere;
   }
 
-  /**
-   * A long job must not hold up the suspects. But a consumer that looks idle may be busy in another
-   * partition, so each replacement gets twice the time, until one of them has drained.
-   */
-  private void replaceIfAnotherIsIdle() {
-    ConsumerShare idle =
-        best(each -> each != reserved && each.inFlight == 0 && each.readyCount > 0);
-    if (idle != null) {
-      replacements = Math.min(replacements + 1, REPLACEMENTS_MAX);
-      reserve(idle);
-    }
-  }
-
-  private boolean isFetching() {
-    return fetched != NO_OFFSET && messages.state(messages.find(fetched)) == FETCHING;
-  }
-
-  private ConsumerShare best(Predicate<ConsumerShare> condition) {
-    return dispatcher.consumers().stream()
-        .filter(condition.and(this::isEligible))
-        .min(BEST_FIRST)
-        .orElse(null);
-  }
-
-  private boolean isEligible(ConsumerShare consumer) {
-    return (consumer.readyCount > 0 || consumer.isReadyElsewhere)
-        && redeliveries.suspects.isAny(consumer.filter)
-        && !mayBeHung(consumer, redeliveries.suspects.peek(consumer.filter));
-  }
-
-  /** Whether an earlier message may still block a consumer, and would cost this last attempt. */
-  private boolean mayBeHung(ConsumerShare consumer, long offset) {
-    return consumer.client.isSilent()
-        && consumer.silence.spares(offset, revisedMillis)
-        && redeliveries.isLastForChannelOrClient(messages.find(offset));
-  }
-
-  private void reserve(ConsumerShare consumer) {
-    if (consumer == reserved) {
-      return;
-    }
-    if (reserved != null) {
-      dispatcher.reserve(reserved, false);
-    }
-    if (consumer != null) {
-      dispatcher.reserve(consumer, true);
-      number++;
-      replaceAtMillis = revisedMillis + (DRAIN_MILLIS << replacements);
-      clearAtMillis = revisedMillis + consumer.msgTimeoutMillis;
-    }
-    reserved = consumer;
-    isConfirmed = false;
-    hasSuspect = false;
-    fetched = NO_OFFSET;
-  }
-
-  void consumerLeft(ConsumerShare consumer) {
-    if (consumer == reserved) {
-      deliveryEnded();
-      reserve(null);
+  private void hold(ConsumerShare consumer, boolean isHeld) {
+    consumer.isHeld = isHeld;
+    int group = isHeld ? nextGroup(consumer) : 0;
+    dispatcher.withhold(consumer, group > 0);
+    if (!isHeld || (group != 1 && consumer.groupMax != 1)) {
+      consumer.reservation = NONE;
+      consumer.isConfirmed = false;
+    } else if (consumer.reservation == NONE) {
+      consumer.reservation = ++lastReservation;
     }
   }
 
-  /** When to call {@link #revise}; Long.MAX_VALUE if only an event can change its result. */
-  long nextWakeMillis() {
-    if (waitingCount() == 0 || hasSuspect || isFetching()) {
-      return Long.MAX_VALUE;
-    }
-    LongStream times =
-        reserved != null
-            ? LongStream.of(replaceAtMillis, clearAtMillis)
-            : LongStream.concat(
-                LongStream.of(othersFirstUntilMillis),
-                dispatcher.consumers().stream().mapToLong(each -> each.silence.untilMillis()));
-    return times.filter(time -> time > revisedMillis).min().orElse(Long.MAX_VALUE);
+  /** Small groups need a held connection, so the others start with the large ones. */
+  private int nextGroup(ConsumerShare consumer) {
+    return (consumer.isHeld ? suspects : suspects.descendingMap())
+        .keySet().stream()
+            .filter(group -> suspects.get(group).isAny(consumer.filter))
+            .findFirst()
+            .orElse(0);
   }
 
-  /** Takes the next suspect for fetching, if the reserved consumer can receive it now. */
-  long[] take() {
-    if (!isReady() || isFetching() || hasSuspect) {
+  /** How many suspects with this group size a consumer can receive now. */
+  private int room(ConsumerShare consumer, int group) {
+    if (consumer.isOutputFull || (group == 1 && !consumer.isConfirmed)) {
+      return 0;
+    }
+    int size = Math.min(group, consumer.groupMax);
+    int most = consumer.isHeld ? size : areOthersWaiting ? 0 : size / 2;
+    return Math.min(most, consumer.readyCount) - consumer.inFlight;
+  }
+
+  /** Takes up to {@code max} suspects for fetching, which consumers can receive now. */
+  long[] take(int max) {
+    if (!fetching.isEmpty() || waitingCount() == 0) {
       return Redeliveries.NOTHING;
     }
-    long[] taken = redeliveries.takeSuspect(reserved.filter);
-    fetched = taken.length == 0 ? NO_OFFSET : taken[0];
-    return taken;
+    dispatcher.consumers().stream()
+        .sorted(Comparator.comparing(each -> !each.isHeld))
+        .forEach(each -> takeFor(each, max));
+    isStale |= !fetching.isEmpty();
+    return redeliveries.fetching(fetching.keySet().stream().mapToLong(Long::longValue).toArray());
   }
 
-  private boolean isReady() {
-    return reserved != null
-        && isConfirmed
-        && reserved.inFlight == 0
-        && reserved.readyCount > 0
-        && !reserved.isOutputFull;
+  private void takeFor(ConsumerShare consumer, int max) {
+    int group = nextGroup(consumer);
+    int count = Math.min(room(consumer, group), max - fetching.size());
+    if (count > 0) {
+      for (long offset : suspects.get(group).take(count, it -> it == consumer.filter ? count : 0)) {
+        fetching.put(offset, consumer);
+      }
+    }
   }
 
   /** Counts a fetched suspect as in flight and returns its consumer; null if it must wait. */
-  ConsumerShare pick(long offset, long wanted) {
-    if (offset != fetched || !isReady() || (wanted >> reserved.filter & 1) == 0) {
+  ConsumerShare pick(long offset, int group, long wanted) {
+    ConsumerShare consumer = fetching.get(offset);
+    isStale = true;
+    if (consumer == null
+        || !isPresent(consumer)
+        || room(consumer, group) <= 0
+        || (wanted >> consumer.filter & 1) == 0) {
       return null;
     }
-    hasSuspect = true;
-    reserved.silence.suspect = offset;
-    clearAtMillis = Long.MAX_VALUE;
-    replacements = 0;
-    dispatcher.delivered(reserved, 1);
-    return reserved;
+    dispatcher.countSuspect(consumer, group, 1);
+    dispatcher.delivered(consumer, 1);
+    return consumer;
   }
 
   /** Ends the wait for a fetch, because the message has arrived or cannot be read. */
   void fetchEnded(long offset) {
-    fetched = offset == fetched ? NO_OFFSET : fetched;
+    fetching.remove(offset);
   }
 }

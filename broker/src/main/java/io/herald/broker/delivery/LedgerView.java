@@ -176,6 +176,20 @@ public final class LedgerView {
     return ledger.window.policy.maxInFlight() == 0 ? possible : Math.min(possible, allowed);
   }
 
+  /** The failures of an in-flight message. */
+  public int failures(long offset) {
+    return messages.failures(messages.find(offset));
+  }
+
+  public Limits limits() {
+    return ledger.limits;
+  }
+
+  /** The timeout of a consumer's messages. The consumer must exist. */
+  public long timeoutMillis(long consumer) {
+    return ledger.dispatcher.find(consumer).msgTimeoutMillis;
+  }
+
   /** Whether no touch can extend the timeout of a message that is in flight. */
   public boolean isAtMaxTimeout(MessageState inFlight) {
     return inFlight.untilMillis() >= ledger.window.lastDeadline(inFlight.sinceMillis());

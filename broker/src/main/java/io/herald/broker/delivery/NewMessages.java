@@ -235,9 +235,7 @@ final class NewMessages implements Dispatcher.Allotment {
     int slot = messages.find(offset);
     int index = UnfinishedMessages.index(slot);
     messages.slots(slot).failures[index] = (char) origin.failures();
-    if (origin.failures() > 0 && due == 0) {
-      messages.strikes(slot, Strikes.RECOVERED);
-    }
+    messages.losses(slot, due > 0 ? Losses.DELIVERED : Losses.NONE);
     changes.changed(offset);
     if (state == DEFERRED) {
       redeliveries.defer(offset, due);

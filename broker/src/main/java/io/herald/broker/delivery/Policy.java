@@ -29,37 +29,40 @@ public record Policy(
     return duration.isZero() ? 0 : Math.max(1, duration.toMillis());
   }
 
-  boolean delaysRetries() {
-    return !retries.min().isZero();
-  }
-
   /**
    * How long a message waits after a failure.
    *
    * @param failures its failures, including this one
-   * @param requestedMillis the delay that its consumer has asked for
+   * @param requestedMillis the delay that its consumer has asked for, which is never cut
    */
   long retryDelayMillis(int failures, long requestedMillis, RandomGenerator random) {
-    if (!delaysRetries()) {
+    if (retries.min().isZero()) {
       return requestedMillis;
     }
     long exact = retries.exactDelay(failures - 1L).toMillis();
     long varied = Math.round(exact * random.nextDouble(1 - JITTER, 1 + JITTER));
-    return Math.min(Math.max(varied, requestedMillis), retries.max().toMillis());
+    return Math.max(Math.min(varied, retries.max().toMillis()), requestedMillis);
   }
 
-  /**
-   * The timeout of a consumer's messages.
-   *
-   * @param givenMillis the consumer's own timeout if {@code isOwn}, and otherwise its node's
-   */
-  public long timeoutMillis(long givenMillis, boolean isOwn, Limits node) {
-    if (isOwn) {
+  /** How far a client depends on the timeout that its connection has negotiated. */
+  public enum Timeout {
+    /** It has not chosen one, so the channel's applies. */
+    DEFAULT,
+    /** It times its touches by it, so the channel's applies only if that is longer. */
+    ANNOUNCED,
+    /** It has chosen it. */
+    OWN
+  }
+
+  /** The timeout of a consumer's messages, given the one that its connection has negotiated. */
+  public long timeoutMillis(long givenMillis, Timeout kind, Limits node) {
+    if (kind == Timeout.OWN) {
       return Math.min(givenMillis, timeoutMillisMax(node));
-    } else if (msgTimeoutMillis > 0) {
-      return msgTimeoutMillis;
     }
-    return maxMsgTimeoutMillis > 0 ? Math.min(givenMillis, maxMsgTimeoutMillis) : givenMillis;
+    long given = maxMsgTimeoutMillis > 0 ? Math.min(givenMillis, maxMsgTimeoutMillis) : givenMillis;
+    return kind == Timeout.DEFAULT && msgTimeoutMillis > 0
+        ? msgTimeoutMillis
+        : Math.max(given, msgTimeoutMillis);
   }
 
   /** The longest time in flight. Unless it is set, it leaves room for touches. */

@@ -10,11 +10,16 @@ import static io.herald.broker.delivery.UnfinishedMessages.MessageSlots.WAITING_
 import io.herald.broker.delivery.UnfinishedMessages.MessageSlots;
 import io.herald.persistence.cursor.BlockedReasons;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.Lease;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.PendingMessages;
 import java.util.Arrays;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.LongPredicate;
+import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
@@ -64,10 +69,8 @@ final class Redeliveries {
   private final Line untried = new Line(); // waiting messages that were never delivered
   private final Line failed = new Line();
 
-  /**
-   * Suspects whose turn has come, and that wait for the consumer that {@link Isolation} reserves.
-   */
-  final SetAside suspects = new SetAside();
+  /** Suspects whose turn has come, by group size; {@link Isolation} delivers them. */
+  final NavigableMap<Integer, SetAside> suspects = new TreeMap<>();
 
   final DeferredQueue deferred = new DeferredQueue();
 
@@ -80,7 +83,6 @@ final class Redeliveries {
   private boolean isClockTrusted;
   private long longestDelayMillis;
   private long othersFirst; // deliveries to make before a failed message is retried
-  private long firstDeliveries;
   private long readMillis; // publish time of the last batch read from the log
   private boolean isTurnOfNew; // with filters, new messages and redeliveries take turns
   private boolean newStuck; // new messages are waiting, but do not use the free capacity
@@ -91,17 +93,19 @@ final class Redeliveries {
     this.dispatcher = dispatcher;
   }
 
-  /** Restores the unfinished messages from the stored cursor. */
+  /** Restores the unfinished messages from the stored cursor. Leased ones are left FETCHING. */
   void recover(CursorState cursor, KeyOrder order) {
     longestDelayMillis = cursor.counters().longestDelayMillis();
     int slotsLeft = dispatcher.isOrdered ? 0 : RECOVERED_MAX;
     OffsetRanges unfinished = cursor.unfinished();
     PendingMessages pending = cursor.pending();
+    Set<Long> leased = cursor.leases().stream().map(Lease::offset).collect(Collectors.toSet());
     int next = 0;
     for (int range = 0; range < unfinished.rangeCount(); range++) {
       for (long offset = unfinished.start(range); offset < unfinished.end(range); offset++) {
         boolean isListed = next < pending.size() && pending.offset(next) == offset;
-        if (!isListed && slotsLeft == 0) {
+        boolean isLeased = !leased.isEmpty() && leased.contains(offset);
+        if (!isListed && !isLeased && slotsLeft <= 0) {
           order.waiting.add(offset);
           continue;
         }
@@ -111,13 +115,13 @@ final class Redeliveries {
         long due = isListed ? pending.dueMillis(next) : 0;
         next += isListed ? 1 : 0;
         messages.appendRecovered(offset, due > 0 ? DEFERRED : WAITING, attempts, failures, due);
-        if (failures > 0 && due == 0) { // a due time indicates a REQ
-          messages.strikes(messages.find(offset), Strikes.RECOVERED);
-        }
+        messages.losses(messages.find(offset), due > 0 && attempts > 0 ? Losses.DELIVERED : 0);
         if (due == BlockedReasons.BLOCKED_DUE_MILLIS) {
           deadLetters.recoverBlocked(offset, cursor.reasons().byOffset().get(offset));
         } else if (due > 0) {
           defer(offset, due);
+        } else if (isLeased) {
+          messages.state(messages.find(offset), FETCHING);
         } else {
           line(offset).queue.addLast(offset);
         }
@@ -125,19 +129,6 @@ final class Redeliveries {
     }
     messages.skipTo(cursor.readTo());
     order.recovered();
-  }
-
-  /**
-   * Gives all recovered failures a strike. If the channel delays retries, a due time does not show
-   * that the consumer has responded.
-   */
-  void suspectRecovered() {
-    messages.forEach(
-        (offset, slots, i) -> {
-          if (slots.failures[i] > 0) {
-            slots.strikes[i] = Strikes.RECOVERED;
-          }
-        });
   }
 
   int waiting() {
@@ -207,13 +198,15 @@ final class Redeliveries {
         + unreadable.heapBytes()
         + untried.heapBytes()
         + failed.heapBytes()
-        + suspects.heapBytes();
+        + (suspects.isEmpty()
+            ? 0
+            : suspects.values().stream().mapToLong(SetAside::heapBytes).sum());
   }
 
   void shrink() {
     deferred.shrink();
     unreadable.shrink();
-    suspects.shrink();
+    suspects.values().removeIf(each -> each.size() == 0);
     for (Line line : List.of(untried, failed)) {
       line.queue.shrink();
       line.aside.shrink();
@@ -245,66 +238,26 @@ final class Redeliveries {
   /** Re-offers all messages that were set aside, because the filters or settings have changed. */
   void reconsider() {
     untried.aside.moveTo(untried.queue);
-    suspects.moveTo(failed.queue);
+    suspects.values().forEach(each -> each.moveTo(failed.queue));
     failed.aside.moveTo(failed.queue);
-  }
-
-  boolean isSuspect(int slot) {
-    return Strikes.isSuspect(messages.strikes(slot), messages.attempts(slot), isLastAttempt(slot));
-  }
-
-  private boolean isLastAttempt(int slot) {
-    return deadLetters.isExhausted(messages.failures(slot) + 1);
   }
 
   /** Like {@link #putAside}, for a suspect. */
   void putAsideSuspect(long offset, int slot, long passed) {
     messages.state(slot, WAITING);
-    suspects.add(offset, dispatcher.isFiltering() ? passed : 1); // 1 is the bit of "no filter"
-  }
-
-  /** Takes the first suspect that passes a filter, if there is one. */
-  long[] takeSuspect(int filter) {
-    return fetching(suspects.take(1, each -> each == filter ? 1 : 0));
-  }
-
-  /** Makes the suspects that are not at risk ordinary failed messages. */
-  void clearSuspects() {
-    int queuedBefore = failed.queue.size();
-    for (long offset : suspects.first(suspects.size())) {
-      if (!isAtRisk(messages.find(offset)) && suspects.remove(offset)) {
-        failed.queue.addLast(offset);
-      }
-    }
-    if (failed.queue.size() == queuedBefore) {
-      return;
-    }
-    for (long offset : failed.queue.first(failed.queue.size())) { // also those yet to be set aside
-      int slot = messages.find(offset);
-      messages.strikes(slot, isAtRisk(slot) ? messages.strikes(slot) : Strikes.NONE);
-    }
-  }
-
-  private boolean isAtRisk(int slot) {
-    return Strikes.isAtRisk(messages.strikes(slot), messages.attempts(slot), isLastAttempt(slot));
-  }
-
-  boolean isLastForChannelOrClient(int slot) {
-    return isLastAttempt(slot) || Strikes.isLastForClient(messages.attempts(slot));
-  }
-
-  /** Whether the next failed message is not a suspect. */
-  boolean isOrdinaryRetryWaiting() {
-    return hasFailed() && !isSuspect(messages.find(failed.queue.peek()));
+    long filters = dispatcher.isFiltering() ? passed : 1; // 1 is the bit of "no filter"
+    int group = Losses.group(messages.losses(slot));
+    suspects.computeIfAbsent(group, any -> new SetAside()).add(offset, filters);
   }
 
   long[] firstWaiting(int max) {
-    return Stream.of(
-            suspects.first(max),
-            untried.queue.first(max),
-            failed.queue.first(max),
-            untried.aside.first(max),
-            failed.aside.first(max))
+    return Stream.concat(
+            suspects.values().stream().map(each -> each.first(max)),
+            Stream.of(
+                untried.queue.first(max),
+                failed.queue.first(max),
+                untried.aside.first(max),
+                failed.aside.first(max)))
         .flatMapToLong(LongStream::of)
         .limit(Math.max(0, max))
         .toArray();
@@ -373,7 +326,8 @@ final class Redeliveries {
 
   private void removeWaiting(long offset) {
     Line line = line(offset);
-    if (!line.aside.remove(offset) && !suspects.remove(offset)) {
+    if (!line.aside.remove(offset)
+        && suspects.values().stream().noneMatch(it -> it.remove(offset))) {
       line.queue.remove(offset);
     }
   }
@@ -453,7 +407,7 @@ final class Redeliveries {
   }
 
   /** Records a failed delivery. If it was a redelivery, other messages go before the next retry. */
-  void notFinished(int attempts) {
+  void failed(int attempts) {
     othersFirst += attempts > 1 ? OTHERS_PER_FAILURE : 0;
   }
 
@@ -470,22 +424,11 @@ final class Redeliveries {
 
   private void othersDelivered(int deliveries) {
     othersFirst = Math.max(0, othersFirst - deliveries);
-    firstDeliveries += deliveries;
-  }
-
-  /** Counts the deliveries of messages that have not failed. */
-  long firstDeliveries() {
-    return firstDeliveries;
   }
 
   /** Whether a message that has not failed would use free capacity. */
   boolean isFirstDeliveryWaiting(boolean newWaiting) {
     return (newWaiting && !newStuck) || hasUntried();
-  }
-
-  /** Whether a message that has not failed was set aside for this filter. */
-  boolean isFirstDeliveryAside(int filter) {
-    return untried.aside.isAny(filter);
   }
 
   /** Whether queued redeliveries could use consumer capacity that new messages left unused. */
@@ -581,7 +524,7 @@ final class Redeliveries {
     return Math.max(slots.delivered[i], slots.time[i]);
   }
 
-  private long[] fetching(long[] taken) {
+  long[] fetching(long[] taken) {
     for (long offset : taken) {
       messages.state(messages.find(offset), FETCHING);
     }
@@ -620,7 +563,7 @@ final class Redeliveries {
       line.queue.removeIf(isRemoved);
       line.aside.removeIf(isRemoved);
     }
-    suspects.removeIf(isRemoved);
+    suspects.values().forEach(each -> each.removeIf(isRemoved));
     deferred.removeIf(isRemoved);
     unreadable.removeIf(isRemoved);
     untriedDeferred = LongStream.of(deferred.all()).mapToInt(this::untried).sum();

@@ -76,12 +76,12 @@ public final class Reminders {
     }
   }
 
-  /** Whether a message waits for its time or its ordering key, and has never failed. */
+  /** Whether a message waits for its time or its ordering key, and was never delivered. */
   private boolean isPending(long offset) {
     int slot = messages.find(offset);
     byte state = messages.state(slot);
     return (state == DEFERRED || state == WAITING_FOR_KEY)
-        ? messages.failures(slot) == 0
+        ? !messages.wasDelivered(slot)
         : ledger.order.waiting.contains(offset);
   }
 

@@ -92,11 +92,6 @@ final class SetAside {
     return queue.size() > 0;
   }
 
-  /** The next offset for a filter. Call this only if {@link #isAny} has just returned true. */
-  long peek(int filter) {
-    return queues.get(filter).peek();
-  }
-
   /** Removes all messages, and appends them to a queue in insertion order. */
   void moveTo(RequeuedQueue queue) {
     filters.keySet().forEach(queue::addLast);

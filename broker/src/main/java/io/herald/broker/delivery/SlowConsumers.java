@@ -63,11 +63,6 @@ final class SlowConsumers {
       return failedMillis > 0;
     }
 
-    /** Whether it has not responded since a timeout. */
-    boolean isSilent() {
-      return hasTimedOut;
-    }
-
     boolean isHealthy() {
       return !isNew && !hasFailed();
     }

@@ -112,10 +112,10 @@ final class UnfinishedMessages {
     slots.state[index] = newState;
   }
 
-  /** Replaces all data of an unfinished message and resets its failures and strikes. */
+  /** Replaces all data of an unfinished message and resets its failures and losses. */
   void replace(int slot, byte state, int attempts, int consumer, long time, long now) {
     state(slot, state);
-    slots(slot).fill(index(slot), index(slot) + 1, state, attempts, consumer, time, now);
+    slots(slot).fill(index(slot), index(slot) + 1, state, attempts, consumer, time, now, 0);
   }
 
   int attempts(int slot) {
@@ -126,12 +126,17 @@ final class UnfinishedMessages {
     return slots(slot).failures[index(slot)];
   }
 
-  byte strikes(int slot) {
-    return slots(slot).strikes[index(slot)];
+  int losses(int slot) {
+    return slots(slot).losses[index(slot)];
   }
 
-  void strikes(int slot, byte count) {
-    slots(slot).strikes[index(slot)] = count;
+  void losses(int slot, int losses) {
+    slots(slot).losses[index(slot)] = losses;
+  }
+
+  /** Whether a delivery is known to have ended. Attempts cannot tell: recovery may overcount. */
+  boolean wasDelivered(int slot) {
+    return failures(slot) > 0 || Losses.has(losses(slot), Losses.DELIVERED);
   }
 
   void finish(int slot) {
@@ -146,6 +151,12 @@ final class UnfinishedMessages {
 
   /** Adds {@code count} messages with the same data at the end. */
   void append(int count, byte state, int attempts, int consumer, long time, long now) {
+    append(count, state, attempts, consumer, time, now, 0);
+  }
+
+  /** The same for messages in flight, with the sequence number of their delivery. */
+  void append(
+      int count, byte state, int attempts, int consumer, long time, long now, int sequence) {
     counts[state] += state == MessageSlots.FINISHED ? 0 : count;
     int left = count;
     while (left > 0) {
@@ -153,11 +164,10 @@ final class UnfinishedMessages {
       int from = (int) end & mask;
       int to = from + piece;
       if (to > ring.capacity()) {
-        ring.fill(from, ring.capacity(), state, attempts, consumer, time, now);
-        ring.fill(0, to & mask, state, attempts, consumer, time, now);
-      } else {
-        ring.fill(from, to, state, attempts, consumer, time, now);
+        ring.fill(0, to & mask, state, attempts, consumer, time, now, sequence);
+        to = ring.capacity();
       }
+      ring.fill(from, to, state, attempts, consumer, time, now, sequence);
       end += piece;
       left -= piece;
       unfinishedInRing += state == MessageSlots.FINISHED ? 0 : piece;
@@ -167,7 +177,7 @@ final class UnfinishedMessages {
   /** During recovery, adds an unfinished message and treats any skipped offsets as finished. */
   void appendRecovered(long offset, byte state, int attempts, int failures, long due) {
     int index = stragglers.appendEmpty(offset);
-    stragglers.slots().fill(index, index + 1, state, attempts, -1, due, 0);
+    stragglers.slots().fill(index, index + 1, state, attempts, -1, due, 0, 0);
     stragglers.slots().failures[index] = (char) failures;
     counts[state]++;
     skipTo(offset + 1);
@@ -336,12 +346,13 @@ final class UnfinishedMessages {
     static final byte WAITING_FOR_KEY = 8; // waits for an earlier message with the same key
 
     private static final int STATES = 9;
-    private static final int BYTES = 26; // per message, summed over the arrays below
+    private static final int BYTES = 33; // per message, summed over the arrays below
 
     final byte[] state; // written only by UnfinishedMessages, which updates the counts
     final char[] attempts; // number of deliveries
-    final char[] failures; // deliveries that were requeued, timed out or abandoned
-    final byte[] strikes; // see Strikes
+    final char[] failures; // deliveries that count toward max-attempts
+    final int[] losses; // see Losses
+    final int[] sequence; // in flight: see Answers
     final int[] consumer; // in flight: consumer index; SPENT or BLOCKED: the failure reason
     final long[] time; // in flight: the timeout deadline; else the last due time, or 0
     final long[] delivered; // start of the current delivery, or end of the last one
@@ -350,7 +361,8 @@ final class UnfinishedMessages {
       state = new byte[capacity];
       attempts = new char[capacity];
       failures = new char[capacity];
-      strikes = new byte[capacity];
+      losses = new int[capacity];
+      sequence = new int[capacity];
       consumer = new int[capacity];
       time = new long[capacity];
       delivered = new long[capacity];
@@ -364,18 +376,27 @@ final class UnfinishedMessages {
       target.state[to] = state[from];
       target.attempts[to] = attempts[from];
       target.failures[to] = failures[from];
-      target.strikes[to] = strikes[from];
+      target.losses[to] = losses[from];
+      target.sequence[to] = sequence[from];
       target.consumer[to] = consumer[from];
       target.time[to] = time[from];
       target.delivered[to] = delivered[from];
     }
 
     void fill(
-        int from, int to, byte newState, int attemptCount, int recipient, long until, long now) {
+        int from,
+        int to,
+        byte newState,
+        int attemptCount,
+        int recipient,
+        long until,
+        long now,
+        int number) {
       Arrays.fill(state, from, to, newState);
       Arrays.fill(attempts, from, to, (char) attemptCount);
       Arrays.fill(failures, from, to, (char) 0);
-      Arrays.fill(strikes, from, to, Strikes.NONE);
+      Arrays.fill(losses, from, to, Losses.NONE);
+      Arrays.fill(sequence, from, to, number);
       Arrays.fill(consumer, from, to, recipient);
       Arrays.fill(time, from, to, until);
       Arrays.fill(delivered, from, to, now);

@@ -25,8 +25,8 @@
  * <p>If consumers filter, an unread message that matches no consumer with capacity is set aside,
  * and other messages overtake it.
  *
- * <p>A message that may have crashed its consumer is set aside too, and retried alone: see {@link
- * io.herald.broker.delivery.Isolation}.
+ * <p>A message that may have crashed its consumer is set aside too, and retried in ever smaller
+ * groups: see {@link io.herald.broker.delivery.Isolation}.
  *
  * <p>In an ordered channel, a message first waits until the previous one with its key is finished:
  * see {@link io.herald.broker.delivery.KeyOrder}.

@@ -83,9 +83,9 @@ public record ChannelTrace(
       return known.word();
     }
     TraceEvent last = timeline.get(timeline.size() - 1);
-    // The last recorded event is the outcome, unless it is a FIN at the attempt limit of common
+    // The last recorded event is the outcome, unless it is a FIN past the attempt limit of common
     // client libraries. They also send that FIN when they discard a message unprocessed.
-    return last.isFinal() && !(last.isFinish() && last.attempts() == Limits.CLIENT_ATTEMPTS + 1)
+    return last.isFinal() && !(last.isFinish() && last.attempts() > Limits.CLIENT_ATTEMPTS)
         ? last.what()
         : known.word();
   }

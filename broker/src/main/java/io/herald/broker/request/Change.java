@@ -4,6 +4,7 @@ import akka.Done;
 import akka.pattern.StatusReply;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView;
+import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
@@ -170,6 +171,11 @@ public interface Change extends TopicRequest {
       public Settled(List<Long> notInFlight) {
         this(notInFlight, 0, false);
       }
+    }
+
+    @Override
+    public DataFormat format() {
+      return kind == Settlement.POSTPONE ? DataFormat.V10 : DataFormat.OLDEST;
     }
 
     @Override

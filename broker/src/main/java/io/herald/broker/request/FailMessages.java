@@ -1,6 +1,7 @@
 package io.herald.broker.request;
 
 import io.herald.broker.request.Change.SettleMessages.Settled;
+import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
@@ -27,8 +28,9 @@ import java.util.Set;
  * @param timestampNanos the expected timestamp of the first message, which distinguishes it from
  *     messages with the same ID on other independent nodes; 0 = any
  * @param delayMillis the redelivery delay, or {@link Settlement#NEVER}
- * @param reason empty only with {@link Settlement#NEVER}
+ * @param reason empty only with {@link Settlement#NEVER} or {@code isPostponed}
  * @param isDeadLetterDenied whether the caller may not publish to the default dead-letter topic
+ * @param isPostponed whether the TCP consumer's next REQ is no failure, instead of the above
  */
 public record FailMessages(
     ChannelName channel,
@@ -37,13 +39,19 @@ public record FailMessages(
     long timestampNanos,
     long delayMillis,
     String reason,
-    boolean isDeadLetterDenied)
+    boolean isDeadLetterDenied,
+    boolean isPostponed)
     implements ChannelRequest, Change {
   /** A {@code consumer} value that means whichever TCP consumer has the message in flight. */
   public static final long TCP_CONSUMER = -1;
 
   public boolean isDead() {
     return delayMillis == Settlement.NEVER;
+  }
+
+  @Override
+  public DataFormat format() {
+    return isPostponed ? DataFormat.V10 : DataFormat.OLDEST;
   }
 
   @Override

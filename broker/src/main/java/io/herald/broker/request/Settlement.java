@@ -31,6 +31,15 @@ public final class Settlement {
    */
   public static final byte ALONE = 5;
 
+  /** A REQ that is no failure. This kind and the following ones need data format 10. */
+  public static final byte POSTPONE = 6;
+
+  /** A REQ whose delay is only the default of the client library. */
+  public static final byte RETRY = 7;
+
+  /** Its {@link #argument} is 1 if the client owes answers to other partitions, and otherwise 0. */
+  public static final byte BUSY_ELSEWHERE = 8;
+
   /** A RDY count that acts like 0: the client is ready, but only for other partitions. */
   public static final int ELSEWHERE = -1;
 
@@ -39,6 +48,11 @@ public final class Settlement {
   private long[] arguments;
   private Map<Integer, String> whys = Map.of();
   private int size;
+
+  /** Whether a kind stands for a REQ. */
+  public static boolean isRequeue(byte kind) {
+    return kind == REQUEUE || kind == POSTPONE || kind == RETRY;
+  }
 
   /** Adds a command; {@code offset} is −1 if the client's message ID is not in Herald's format. */
   public void add(byte kind, long offset, long argument) {

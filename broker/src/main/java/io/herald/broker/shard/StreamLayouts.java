@@ -331,7 +331,7 @@ final class StreamLayouts {
       if (hasArgument(kind)) {
         out.signed(settlement.argument(n));
       }
-      if (kind == Settlement.REQUEUE) {
+      if (Settlement.isRequeue(kind)) {
         out.text(settlement.why(n));
       }
     }
@@ -345,24 +345,24 @@ final class StreamLayouts {
       long offset = hasOffset(kind) ? previous + in.signed() : 0;
       long argument = hasArgument(kind) ? in.signed() : 0;
       settlement.add(kind, offset, argument);
-      settlement.because(kind == Settlement.REQUEUE ? in.text() : "");
+      settlement.because(Settlement.isRequeue(kind) ? in.text() : "");
       previous = hasOffset(kind) ? offset : previous;
     }
     return settlement;
   }
 
   private static byte kind(long code) {
-    if (code > Settlement.ALONE) {
+    if (code > Settlement.BUSY_ELSEWHERE) {
       throw new IllegalArgumentException("unknown command " + code);
     }
     return (byte) code;
   }
 
   private static boolean hasArgument(byte kind) {
-    return kind == Settlement.REQUEUE || !hasOffset(kind);
+    return Settlement.isRequeue(kind) || !hasOffset(kind);
   }
 
   private static boolean hasOffset(byte kind) {
-    return kind == Settlement.FINISH || kind == Settlement.REQUEUE || kind == Settlement.TOUCH;
+    return kind == Settlement.FINISH || Settlement.isRequeue(kind) || kind == Settlement.TOUCH;
   }
 }

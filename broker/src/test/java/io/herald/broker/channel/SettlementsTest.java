@@ -32,6 +32,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class SettlementsTest {
   private static final long ID = 7;
@@ -60,6 +61,11 @@ class SettlementsTest {
     @Override
     public void rejectedDelay() {
       events.add("rejected a delay");
+    }
+
+    @Override
+    public void cutDelay(long requestedMillis) {
+      events.add("cut " + requestedMillis);
     }
   }
 
@@ -117,6 +123,76 @@ class SettlementsTest {
     assertThat(events).containsExactly(isDead ? "DEAD_LETTERED 0" : "finished 0");
   }
 
+  @ParameterizedTest
+  @CsvSource({"go-nsq/1.1.0, 5", "billing/1, 5", "nsqjs/0.13.0, 8", "herald-client, 8"})
+  void withMaxAttemptsNoClientGivesUp(String userAgent, int shown) {
+    ledger.limitAttempts(8);
+    deliverOne(userAgent, false);
+    for (int failures = 0; failures < 7; failures++) {
+      apply(Settlement.REQUEUE, 0);
+      redeliver();
+    }
+    assertThat(ledger.attempts(ID, 0)).isEqualTo(shown);
+    assertThat(ledger.view().at(0).attempts()).isEqualTo(8);
+    ledger.limitAttempts(0); // what counts is what the client has seen
+    apply(Settlement.FINISH, 0);
+    assertThat(events).containsExactly("finished 0");
+  }
+
+  @Test
+  void aLimitThatIsSetLaterDoesNotHideAGiveUp() {
+    deliverOne(false);
+    requeueUntil(6);
+    ledger.limitAttempts(8);
+    apply(Settlement.FINISH, 0);
+    assertThat(events).containsExactly("DEAD_LETTERED 0");
+  }
+
+  @ParameterizedTest
+  @ValueSource(bytes = {Settlement.REQUEUE, Settlement.TOUCH})
+  void aLateAnswerToTheFifthAttemptSaysNothingOfTheClientsLimit(byte kind) {
+    deliverOne(false);
+    requeueUntil(5);
+    ledger.expire(NOW + 1000);
+    redeliver();
+    assertThat(ledger.attempts(ID, 0)).isEqualTo(6);
+    apply(kind, 0);
+    assertThat(outboxes.get(ID).consumer.stats().handledAttempt()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 2, false", "1, 3, true", "4, 3, false"})
+  void aLateFinishCountsFromTheThirdTimeoutUnlessItMayMeanGivingUp(
+      int attempt, int timeouts, boolean counts) {
+    deliverOne(false);
+    requeueUntil(attempt);
+    ledger.expire(NOW + 1000);
+    for (int more = 1; more < timeouts; more++) {
+      redeliver();
+      ledger.expire(NOW + 1000);
+    }
+    assertThat(apply(Settlement.FINISH, 0)).hasSize(counts ? 0 : 1);
+    assertThat(ledger.ackFloor()).isEqualTo(counts ? 1 : 0);
+  }
+
+  @Test
+  void aPostponedMessageHasNotFailed() {
+    ledger.limitAttempts(1);
+    deliverOne(false);
+    assertThat(apply(Settlement.POSTPONE, 200)).isEmpty();
+    assertThat(ledger.view().at(0).untilMillis()).isEqualTo(NOW + 200);
+    assertThat(apply(Settlement.POSTPONE, 200))
+        .map(Failure::code)
+        .containsExactly(ErrorCode.E_REQ_FAILED);
+  }
+
+  @Test
+  void aDelayAboveTheNodesMaximumIsReported() {
+    deliverOne(false);
+    apply(Settlement.REQUEUE, 3_600_001);
+    assertThat(events).containsExactly("cut 3600001");
+  }
+
   @Test
   void aClientThatTouchesAMessageIsHandlingIt() {
     deliverOne(false);
@@ -149,8 +225,12 @@ class SettlementsTest {
   private void requeueUntil(int attempt) {
     while (ledger.attempts(ID, 0) < attempt) {
       apply(Settlement.REQUEUE, 0);
-      ledger.redeliver(ledger.takeRedeliveries(1, false, NOW)[0], NOW, NOW, (to, at, n) -> {});
+      redeliver();
     }
+  }
+
+  private void redeliver() {
+    ledger.redeliver(ledger.takeRedeliveries(1, false, NOW)[0], NOW, NOW, (to, at, n) -> {});
   }
 
   private void deliverOne(boolean isDeadLetterDenied) {
@@ -160,6 +240,7 @@ class SettlementsTest {
   private void deliverOne(String userAgent, boolean isDeadLetterDenied) {
     var identity = new ClientIdentity("h", "h", userAgent, 0, "", "");
     var stats = new ClientStats("h:1", identity, Instant.EPOCH);
+    ledger.addConsumer(ID, 1000, 0, Proximity.ZONE);
     outboxes.add(
         new Subscriber(
             ID,
@@ -171,7 +252,6 @@ class SettlementsTest {
             false,
             isDeadLetterDenied),
         count -> {});
-    ledger.addConsumer(ID, 1000, 0, Proximity.ZONE);
     ledger.ready(ID, 1);
     ledger.offer(0, 1, MessageBatch.Deferrals.NONE, NOW, NOW, (consumer, first, count) -> {});
   }

@@ -84,6 +84,7 @@ class NegotiatedSettingsTest {
             false,
             false,
             false,
+            false,
             2500,
             HeaderFilter.NONE,
             Features.NONE);
@@ -107,7 +108,7 @@ class NegotiatedSettingsTest {
                     + "\"sample_rate\":99,\"msg_timeout\":900000,"
                     + "\"topology_zone\":\"z\",\"topology_region\":\"r\","
                     + "\"extend_support\":true,\"message_ids\":true,\"desired_tag\":\"blue\","
-                    + "\"timestamps\":true,\"site_id\":true,\"max_rdy_count\":3000,"
+                    + "\"timestamps\":true,\"site_id\":true,\"postpone\":true,\"max_rdy_count\":3000,"
                     + "\"ext_filter\":{\"type\":4,"
                     + "\"inverse\":true,\"filter_ext_key\":\"any\",\"filter_data_list\":["
                     + "{\"filter_ext_key\":\"a\",\"filter_data\":\"1\"}]}}"))
@@ -121,6 +122,7 @@ class NegotiatedSettingsTest {
                 64,
                 25,
                 Headers.Layout.ALWAYS,
+                true,
                 true,
                 true,
                 true,

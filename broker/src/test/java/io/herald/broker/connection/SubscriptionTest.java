@@ -27,6 +27,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -398,6 +399,7 @@ class SubscriptionTest {
       assertThat(told(partition)).containsExactly("RDY?:0:0");
       assertThat(told(partition)).containsExactly("FIN:2:0");
     }
+    client.session.tick();
     assertThat(client.session.needsTick()).isFalse();
   }
 
@@ -414,10 +416,20 @@ class SubscriptionTest {
   @Test
   void everyChannelIsNotifiedWhenTheConnectionCloses() {
     subscribe(3);
+    IntStream.range(0, 3).forEach(partition -> deliver(partition, 0, 1));
     client.session.received(Disconnect.INSTANCE);
     assertThat(client.session.isClosing()).isTrue();
     client.session.ended();
     expectUnsubscribes(false);
+  }
+
+  @Test
+  void aMessageThatCrossesClsIsNotBlamedForTheDisconnect() {
+    subscribe(1);
+    client.send("RDY 1\n", "CLS\n");
+    deliver(0, 0, 1);
+    client.session.ended();
+    expectUnsubscribes(true);
   }
 
   private void expectUnsubscribes(boolean isInterrupted) {

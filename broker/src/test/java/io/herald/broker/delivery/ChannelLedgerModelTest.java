@@ -19,10 +19,12 @@ import io.herald.testkit.Volume;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -112,6 +114,9 @@ class ChannelLedgerModelTest {
   private void open() {
     ledger = new ChannelLedger(limits, cursor.state(), random, Order.NONE, model.policy);
     model.chosenDue = offset -> ledger.view().at(offset).untilMillis();
+    model.chosenFailures = offset -> ledger.view().failures(offset);
+    model.chosenGroup =
+        offset -> Losses.group(ledger.messages.losses(ledger.messages.find(offset)));
     ledger.storeOutcomes(true);
     finishedByConsumers.removeIf(at -> at >= model.read || model.unfinished.containsKey(at));
     mayBeUnknown = mayBeUnknown.union(cursor.state().outcomes().unsure());
@@ -122,7 +127,6 @@ class ChannelLedgerModelTest {
     newAreStuck = false;
     ledger.pause(model.paused);
     ledger.limitAttempts(model.attemptsMax);
-    model.reserved = 0;
     ledger.ttl(model.ttl);
   }
 
@@ -275,6 +279,11 @@ class ChannelLedgerModelTest {
     if (dice == 0 && model.isInFlight(consumer, offset)) {
       ledger.deadLetterAbandoned(offset);
       model.giveUp(offset);
+    } else if (dice < 5 && model.isInFlight(consumer, offset) && !model.isFullOfDeferred()) {
+      long delay = random.nextBoolean() ? 0 : random.nextLong(5_000);
+      ledger.postpone(offset);
+      assertThat(ledger.requeue(consumer, offset, delay, model.now)).isTrue();
+      model.postpone(offset, delay);
     } else if (dice < 70) {
       boolean isFinished = model.finish(consumer, offset);
       assertThat(ledger.finish(consumer, offset)).isEqualTo(isFinished);
@@ -302,19 +311,19 @@ class ChannelLedgerModelTest {
     }
   }
 
-  /** The ledger chooses the consumer for the suspects, and when their turn is over. */
+  /** The ledger chooses the consumers that it holds for the suspects. */
   private void isolate() {
     Isolation isolation = ledger.isolation();
-    long before = isolation.reservation();
-    ledger.isolateSuspects(model.read < model.tail(), model.now);
-    if (isolation.waitingCount() < model.suspects.size()) {
-      model.clearSuspects();
-    }
-    model.reserved = isolation.reservation() == Isolation.NONE ? 0 : isolation.consumer();
-    model.isReservationConfirmed &= before == isolation.reservation();
-    if (random.nextBoolean()) {
-      isolation.confirm(isolation.reservation());
-      model.isReservationConfirmed = true;
+    Map<Long, Long> before = isolation.reservations();
+    ledger.isolateSuspects(model.read < model.tail());
+    for (Consumer consumer : model.consumers.values()) {
+      consumer.isWithheld = ledger.dispatcher.find(consumer.id).isWithheld;
+      Long reservation = isolation.reservations().get(consumer.id);
+      consumer.isConfirmed &= reservation != null && reservation.equals(before.get(consumer.id));
+      if (reservation != null && random.nextBoolean()) {
+        isolation.confirm(consumer.id, reservation);
+        consumer.isConfirmed = true;
+      }
     }
   }
 
@@ -325,9 +334,9 @@ class ChannelLedgerModelTest {
     boolean newWait = model.read < model.tail();
     int max = random.nextInt(100);
     long[] taken = ledger.takeRedeliveries(max, newWait, model.now);
-    if (taken.length == 1 && model.suspects.contains(taken[0])) {
-      model.fetchSuspect(taken[0]);
-      fetched.add(taken[0]);
+    if (taken.length > 0 && model.suspects.contains(taken[0])) {
+      LongStream.of(taken).forEach(model::fetchSuspect);
+      LongStream.of(taken).forEach(fetched::add);
       return;
     }
     int waiting = model.queue.size();
@@ -541,6 +550,10 @@ class ChannelLedgerModelTest {
     model.consumers.put(consumer.id, consumer);
     ledger.addConsumer(consumer.id, consumer.msgTimeout, rate, Proximity.ZONE);
     ledger.ready(consumer.id, readyCount);
+    if (random.nextBoolean()) {
+      consumer.mayGiveUp = true;
+      ledger.mayGiveUp(consumer.id);
+    }
   }
 
   private void flush() {

@@ -218,10 +218,11 @@ class FailingMessagesTest {
     boolean areUnread = ledger.readOffset() < tail;
     others = areUnread ? others : 0;
     failedAgain = areUnread ? failedAgain : 0;
-    ledger.isolateSuspects(areUnread, now);
-    ledger.isolation().confirm(ledger.isolation().reservation());
+    ledger.isolateSuspects(areUnread);
+    ledger.isolation().reservations().forEach(ledger.isolation()::confirm);
     for (long offset : ledger.takeRedeliveries(256, areUnread, now)) {
-      boolean mayWait = kinds > 1 || ledger.redeliveries.isSuspect(ledger.messages.find(offset));
+      boolean mayWait =
+          kinds > 1 || Losses.group(ledger.messages.losses(ledger.messages.find(offset))) > 0;
       Redelivery became = ledger.redeliver(offset, 0, now, this::deliver);
       assertThat(became).isIn(Redelivery.DELIVERED, mayWait ? Redelivery.PUT_ASIDE : null);
       isFetchEnding = true;

@@ -297,8 +297,8 @@ final class KeyedChannel {
 
   private void redeliver(int max) {
     boolean newWait = ledger.readOffset() < log.size();
-    ledger.isolateSuspects(newWait, now);
-    ledger.isolation().confirm(ledger.isolation().reservation());
+    ledger.isolateSuspects(newWait);
+    ledger.isolation().reservations().forEach(ledger.isolation()::confirm);
     fetch(ledger.takeRedeliveries(max, newWait, now));
     List<Long> read = fetched.subList(0, Math.min(fetched.size(), max));
     for (long offset : read) {
@@ -644,7 +644,8 @@ final class KeyedChannel {
       idle = progress().equals(before) && !ledger.order().isLearning() ? idle : 0;
     }
     ledger.ready(1, 10);
-    if (ledger.isolation().reservation() != Isolation.NONE) {
+    if (ledger.dispatcher.consumers().stream()
+        .anyMatch(each -> each.isHeld || each.hasSuspects())) {
       return; // the capacity is kept for suspects
     }
     Set<Long> busy = new HashSet<>();

@@ -124,7 +124,8 @@ class LedgerCursorTest extends LedgerFixture {
     ledger = ledgerFrom(flushed(CursorState.startingAt(0)));
     consumer(1, 1);
     redeliverAll(NOW);
-    assertThat(delivered).endsWith("1:0 x5", "1:0 x6");
+    assertThat(delivered).endsWith("1:0 x5", "1:0 x5");
+    assertThat(ledger.view().at(0).attempts()).isEqualTo(6);
   }
 
   @Test

@@ -54,7 +54,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger = ledgerFrom(stored);
     ledger.limitAttempts(2);
     consumer(2, 1);
-    redeliverAlone(false, NOW);
+    redeliverSuspects(false, NOW);
     assertThat(delivered).containsExactly("1:0 x2", "2:0 x2");
     assertThat(ledger.finish(2, 0)).isTrue();
     assertThat(ledger.deadLetteredCount()).isZero();
@@ -136,7 +136,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     deliverAndRequeue(1);
     assertThat(ledger.hasDeadLetters()).isFalse();
     deliverAndRequeue(1);
-    assertThat(delivered).containsExactly("1:0+1", "1:0 x2", "1:0 x3", "1:0 x4", "1:0 x5");
+    assertThat(delivered).containsExactly("1:0+1", "1:0 x2", "1:0 x2", "1:0 x2", "1:0 x2");
     assertThat(ledger.hasDeadLetters()).isTrue();
   }
 
@@ -176,7 +176,8 @@ class LedgerDeadLetterTest extends LedgerFixture {
   void noNewMessagesAreDeliveredWhileAMillionAwaitDeadLettering() {
     ledger.limitAttempts(1);
     consumer(1, Integer.MAX_VALUE);
-    offer(Redeliveries.WAITING_MAX);
+    offer(Redeliveries.WAITING_MAX + 1);
+    ledger.finish(1, Redeliveries.WAITING_MAX); // overtakes all the others
     assertThat(ledger.expire(NOW + TIMEOUT)).isEqualTo(Redeliveries.WAITING_MAX);
     assertThat(offer(1)).isZero();
     ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
@@ -191,7 +192,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger.expire(NOW + TIMEOUT);
     assertThat(ledger.deadLetters().first(Integer.MAX_VALUE).length).isEqualTo(1);
     ledger.limitAttempts(2);
-    redeliverAlone(false, NOW + TIMEOUT);
+    redeliverSuspects(false, NOW + TIMEOUT);
     assertThat(delivered).containsExactly("1:0+1", "1:0 x2");
   }
 
@@ -239,7 +240,8 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger.limitAttempts(1);
     consumer(1, 2);
     offer(2);
-    ledger.removeConsumer(1);
+    ledger.requeue(1, 0, 0, NOW);
+    ledger.requeue(1, 1, 0, NOW);
     ledger.deadLetters().unreadable(ledger.deadLetters().take(1)[0]);
     assertThat(ledger.deadLetters().take(9)).containsExactly(1);
     ledger.readable(0, 1);

@@ -32,15 +32,15 @@ class LedgerDeferralTest extends LedgerFixture {
     offer(1);
     long now = NOW;
     for (long seconds : new long[] {1, 2, 4, 8}) {
-      ledger.requeue(1, 0, 90_000, Integer.MAX_VALUE, "no such customer", now);
+      ledger.requeue(1, 0, ledger.defaultDelay(0, 90_000), now);
       assertThat(ledger.nextWakeMillis()).isEqualTo(now + 1_000 * seconds);
       now += 1_000 * seconds;
       redeliverAll(now);
     }
-    ledger.requeue(1, 0, 500, Integer.MAX_VALUE, "as the consumer wants it", now);
+    ledger.requeue(1, 0, ledger.defaultDelay(0, 500), now);
     assertThat(ledger.nextWakeMillis()).isEqualTo(now + 500);
     redeliverAll(now + 500);
-    ledger.requeue(1, 0, 90_000, now + 500);
+    ledger.requeue(1, 0, 90_000, Integer.MAX_VALUE, "as the consumer wants it", now + 500);
     assertThat(ledger.nextWakeMillis()).isEqualTo(now + 90_500);
     assertThat(ledger.requeue(1, 7, 0, Integer.MAX_VALUE, "not in flight", now)).isFalse();
   }

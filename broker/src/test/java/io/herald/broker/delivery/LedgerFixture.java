@@ -60,11 +60,11 @@ abstract class LedgerFixture {
     }
   }
 
-  /** Also redelivers a suspect, to a consumer that has no other partition. */
-  void redeliverAlone(boolean hasUnread, long now) {
+  /** Also redelivers suspects, to consumers that have no other partition. */
+  void redeliverSuspects(boolean hasUnread, long now) {
     for (int round = 0; round < 2; round++) { // the first one finds the suspects
-      ledger.isolateSuspects(hasUnread, now);
-      ledger.isolation().confirm(ledger.isolation().reservation());
+      ledger.isolateSuspects(hasUnread);
+      ledger.isolation().reservations().forEach(ledger.isolation()::confirm);
       redeliverAll(now);
     }
   }

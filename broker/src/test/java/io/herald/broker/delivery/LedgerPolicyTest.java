@@ -1,5 +1,8 @@
 package io.herald.broker.delivery;
 
+import static io.herald.broker.delivery.Policy.Timeout.ANNOUNCED;
+import static io.herald.broker.delivery.Policy.Timeout.DEFAULT;
+import static io.herald.broker.delivery.Policy.Timeout.OWN;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.ChannelSettings;
@@ -53,21 +56,55 @@ class LedgerPolicyTest extends LedgerFixture {
   void aClientsOwnTimeoutWinsUpToTheCap() {
     consumer(1, 1);
     configure("msg-timeout=2h");
-    assertThat(ledger.applyTimeout(1, TIMEOUT, false)).isEqualTo(2 * HOUR);
-    assertThat(ledger.applyTimeout(1, 5000, true)).isEqualTo(5000);
-    assertThat(ledger.applyTimeout(1, 5 * HOUR, true)).isEqualTo(4 * HOUR);
+    assertThat(ledger.applyTimeout(1, TIMEOUT, DEFAULT)).isEqualTo(2 * HOUR);
+    assertThat(ledger.applyTimeout(1, 5000, OWN)).isEqualTo(5000);
+    assertThat(ledger.applyTimeout(1, 5 * HOUR, OWN)).isEqualTo(4 * HOUR);
     configure("max-msg-timeout=10s");
-    assertThat(ledger.applyTimeout(1, TIMEOUT, false)).isEqualTo(10_000);
-    assertThat(ledger.applyTimeout(1, TIMEOUT, true)).isEqualTo(10_000);
+    assertThat(ledger.applyTimeout(1, TIMEOUT, DEFAULT)).isEqualTo(10_000);
+    assertThat(ledger.applyTimeout(1, TIMEOUT, OWN)).isEqualTo(10_000);
     configure();
-    assertThat(ledger.applyTimeout(1, TIMEOUT, false)).isEqualTo(TIMEOUT);
+    assertThat(ledger.applyTimeout(1, TIMEOUT, DEFAULT)).isEqualTo(TIMEOUT);
+  }
+
+  @Test
+  void aTimeoutThatAClientTouchesByIsNeverShortened() {
+    consumer(1, 1);
+    configure("msg-timeout=2s");
+    assertThat(ledger.applyTimeout(1, TIMEOUT, DEFAULT)).isEqualTo(2000);
+    assertThat(ledger.applyTimeout(1, TIMEOUT, ANNOUNCED)).isEqualTo(TIMEOUT);
+    configure("msg-timeout=2h");
+    assertThat(ledger.applyTimeout(1, TIMEOUT, ANNOUNCED)).isEqualTo(2 * HOUR);
+  }
+
+  @Test
+  void aRequestedDelayIsNeitherCutNorDropped() {
+    configure("retry-delay=1s", "max-retry-delay=1m");
+    consumer(1, 4);
+    offer(4);
+    for (long offset = 0; offset < LIMITS.maxDeferred(); offset++) {
+      assertThat(ledger.requeue(1, offset, HOUR, NOW)).isTrue();
+      assertThat(ledger.view().at(offset).untilMillis()).isEqualTo(NOW + HOUR);
+    }
+    assertThat(ledger.requeue(1, 3, HOUR, NOW)).isFalse();
+  }
+
+  @Test
+  void onlyAFailureWaitsForTheRetryDelay() {
+    configure("retry-delay=1m");
+    consumer(1, 3);
+    offer(3);
+    ledger.postpone(0);
+    ledger.requeue(1, 0, 200, NOW);
+    ledger.removeConsumer(1);
+    assertThat(ledger.view().at(0).untilMillis()).isEqualTo(NOW + 200);
+    assertThat(ledger.redeliverable(NOW)).isEqualTo(2);
   }
 
   @Test
   void touchesExtendAJobBeyondTheNodesCapAndReportTheChannels() {
     configure("msg-timeout=1h", "max-msg-timeout=2h");
     consumer(1, 1);
-    var unused = ledger.applyTimeout(1, TIMEOUT, false);
+    var unused = ledger.applyTimeout(1, TIMEOUT, DEFAULT);
     offer(1);
     LedgerView view = ledger.view();
     ledger.touch(1, 0, NOW + HOUR / 2);

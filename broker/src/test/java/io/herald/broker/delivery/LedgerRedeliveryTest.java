@@ -35,7 +35,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
   @Test
   void attemptsSaturate() {
     PendingMessages.Builder pending = new PendingMessages.Builder(1);
-    pending.append(0, 0, 65_534);
+    pending.append(0, 0, 65_534, 65_534);
     ledger = ledgerFrom(new CursorState(0, OffsetRanges.EMPTY, 1, pending.build()));
     consumer(1, 1);
     for (int i = 0; i < 3; i++) {

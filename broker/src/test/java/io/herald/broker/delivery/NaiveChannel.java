@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.LongToIntFunction;
 import java.util.function.LongUnaryOperator;
 import java.util.stream.LongStream;
 
@@ -38,8 +39,10 @@ final class NaiveChannel {
     Where where;
     int attempts;
     int failures;
-    int strikes;
-    boolean hasCrashed; // whether the last strike was a disconnect
+    int sharedLosses; // since its last answer
+    int group; // the most messages in flight with it, including itself; 0 = any number
+    int turn; // the number of its delivery on the consumer
+    boolean hasTimedOut;
     long due;
     long consumer;
     long deadline;
@@ -68,12 +71,28 @@ final class NaiveChannel {
     int readyCount;
     int inFlight;
     boolean isOutputFull;
-    boolean hasSuspect;
+    boolean isWithheld; // the ledger keeps it for suspects
+    boolean isConfirmed; // its reservation
+    boolean mayGiveUp;
+    boolean hasTimedOut;
+    int turns;
+    int answeredTurn; // the latest delivery that it may have answered
+    int surelyAnsweredTurn;
+    final List<Integer> groups = new ArrayList<>(); // of its suspects in flight
 
     Consumer(long id, long msgTimeout, int sampleRate) {
       this.id = id;
       this.msgTimeout = msgTimeout;
       this.sampleRate = sampleRate;
+    }
+
+    int inFlightMax() {
+      return groups.stream().reduce(readyCount, Math::min);
+    }
+
+    void answered(Message message) {
+      answeredTurn = Math.max(answeredTurn, message.turn);
+      surelyAnsweredTurn = Math.max(surelyAnsweredTurn, message.hasTimedOut ? 0 : message.turn);
     }
   }
 
@@ -148,13 +167,13 @@ final class NaiveChannel {
   TreeMap<Long, Message> unfinished = new TreeMap<>();
   Deque<Long> queue = new ArrayDeque<>();
   Deque<Long> suspects = new ArrayDeque<>();
-  long reserved; // the consumer that the ledger has reserved for suspects; 0 = none
-  boolean isReservationConfirmed;
   Deque<Long> spent = new ArrayDeque<>();
   Remembered remembered = new Remembered();
   int attemptsMax;
   Policy policy = Policy.NONE;
   LongUnaryOperator chosenDue; // the ledger chooses the jitter of a retry
+  LongToIntFunction chosenFailures; // after a loss whose cause the model cannot tell
+  LongToIntFunction chosenGroup;
   long ttl;
   final Map<Where, Integer> counts = new HashMap<>();
   long read;
@@ -226,9 +245,9 @@ final class NaiveChannel {
     int spare = 0;
     for (Consumer consumer : consumers.values()) {
       spare +=
-          consumer.isOutputFull || consumer.id == reserved
+          consumer.isOutputFull || consumer.isWithheld
               ? 0
-              : Math.max(0, consumer.readyCount - consumer.inFlight);
+              : Math.max(0, consumer.inFlightMax() - consumer.inFlight);
     }
     int free = Math.min(spare, room()) - count(Where.FETCHING);
     return paused ? 0 : Math.max(0, free);
@@ -249,7 +268,7 @@ final class NaiveChannel {
     }
     if (message.where == Where.IN_FLIGHT) {
       consumers.get(message.consumer).inFlight--;
-      consumers.get(message.consumer).hasSuspect = false;
+      consumers.get(message.consumer).groups.remove(Integer.valueOf(message.group));
     }
     message.where = to;
     if (to == null) {
@@ -269,52 +288,65 @@ final class NaiveChannel {
     return attemptsMax > 0 && message.failures >= attemptsMax;
   }
 
-  boolean isSuspect(Message message) {
-    boolean isLast = message.attempts == 4 || isLastAttempt(message);
-    return (message.strikes >= 2 && message.strikes < 5) || (message.strikes > 0 && isLast);
+  /**
+   * Checks what the ledger has made of a timeout or disconnect. It may charge a message only if
+   * that was alone or overtaken, and must if the consumer's answers leave no doubt of it.
+   */
+  private void lose(Message message, DeadLetterReason reason, boolean isAlone) {
+    Consumer consumer = consumers.get(message.consumer);
+    boolean isTimeout = reason == DeadLetterReason.TIMED_OUT;
+    boolean mayBeOwn = isAlone || (isTimeout && consumer.answeredTurn > message.turn);
+    boolean isOwn =
+        (isAlone && !consumer.hasTimedOut)
+            || (isTimeout && consumer.surelyAnsweredTurn > message.turn);
+    int added = chosenFailures.applyAsInt(message.offset) - message.failures;
+    int most = message.group == 1 ? 1 + message.sharedLosses : 1;
+    assertThat(added)
+        .as("failures of %d", message.offset)
+        .isBetween(isOwn ? 1 : 0, mayBeOwn ? most : 0);
+    message.failures += added;
+    message.sharedLosses += added == 0 ? 1 : 1 - added;
+    message.hasTimedOut |= isTimeout;
+    consumer.hasTimedOut |= isTimeout;
+    if (added > 0) {
+      retry(message, reason, 0);
+    } else {
+      toQueue(message, reason);
+    }
+    int group = chosenGroup.applyAsInt(message.offset);
+    assertThat(group == 0 || message.group > 0 || message.sharedLosses >= 3).as("suspect").isTrue();
+    message.group = group;
   }
 
-  private boolean isLastAttempt(Message message) {
-    return attemptsMax > 0 && message.failures + 1 >= attemptsMax;
-  }
-
-  private static void strike(Message message, boolean isDisconnect) {
-    message.failures++;
-    message.strikes = Math.min(message.strikes + 1, isDisconnect ? 2 : 5);
-    message.hasCrashed = isDisconnect;
+  /** Ends a suspicion. The message must have left its consumer. */
+  private static void clear(Message message) {
+    message.sharedLosses = 0;
+    message.group = 0;
   }
 
   void putAside(long offset) {
-    assertThat(isSuspect(unfinished.get(offset))).as("%d is a suspect", offset).isTrue();
+    assertThat(unfinished.get(offset).group).as("%d is a suspect", offset).isPositive();
     move(unfinished.get(offset), Where.WAITING);
     suspects.addLast(offset);
   }
 
   private void requeueSuspects() {
-    queue.addAll(suspects);
+    suspects.stream()
+        .sorted(Comparator.comparing(at -> unfinished.get(at).group))
+        .forEach(queue::add);
     suspects.clear();
   }
 
-  void clearSuspects() {
-    suspects.stream().filter(offset -> !isAtRisk(offset)).forEach(queue::addLast);
-    suspects.removeIf(offset -> !isAtRisk(offset));
-    queue.stream()
-        .filter(offset -> !isAtRisk(offset))
-        .forEach(at -> unfinished.get(at).strikes = 0);
-  }
-
-  private boolean isAtRisk(long offset) {
-    Message message = unfinished.get(offset);
-    return isLastAttempt(message) || (message.hasCrashed && message.attempts == 4);
-  }
-
-  private void checkAlone(Consumer consumer, Message message) {
-    assertThat(consumer.hasSuspect).as("%d joins a suspect", message.offset).isFalse();
-    assertThat(consumer.id == reserved).as("reserved for it").isEqualTo(isSuspect(message));
-    consumer.hasSuspect = isSuspect(message);
-    if (consumer.hasSuspect) {
-      assertThat(consumer.inFlight == 0 && isReservationConfirmed).as("it is alone").isTrue();
+  private static void checkGroup(Consumer consumer, Message message) {
+    if (message.group > 0) {
+      consumer.groups.add(message.group);
+    } else {
+      assertThat(consumer.isWithheld).as("%d goes to a held consumer", message.offset).isFalse();
     }
+    assertThat(consumer.inFlight)
+        .as("others with %d", message.offset)
+        .isLessThan(consumer.inFlightMax());
+    assertThat(message.group != 1 || consumer.isConfirmed).as("alone in all partitions").isTrue();
   }
 
   /** Checks that this consumer may get this message now, as this attempt. */
@@ -337,11 +369,12 @@ final class NaiveChannel {
       throw new AssertionError(offset + " is not to be redelivered now");
     }
     assertThat(isSpent(message)).as("%d may not be delivered so often", offset).isFalse();
-    checkAlone(consumer, message);
-    message.attempts++;
-    if (attempts != message.attempts) {
-      throw new AssertionError(offset + " delivered as " + attempts + "x" + message.attempts);
+    checkGroup(consumer, message);
+    int shown = message.attempts++ == 0 ? 1 : Math.max(2, message.failures + 1);
+    if (attempts != (consumer.mayGiveUp && attemptsMax > 0 ? Math.min(5, shown) : shown)) {
+      throw new AssertionError(offset + " delivered as " + attempts + ", not " + shown);
     }
+    message.turn = ++consumer.turns;
     move(message, Where.IN_FLIGHT);
     message.consumer = consumerId;
     message.due = 0;
@@ -412,6 +445,7 @@ final class NaiveChannel {
     if (!isInFlight(consumer, offset)) {
       return false;
     }
+    consumers.get(consumer).answered(unfinished.get(offset));
     move(unfinished.get(offset), null);
     return true;
   }
@@ -419,8 +453,9 @@ final class NaiveChannel {
   void giveUp(long offset) {
     Message message = unfinished.get(offset);
     message.failures++;
-    message.strikes = 0;
+    consumers.get(message.consumer).answered(message);
     toSpent(message, DeadLetterReason.GAVE_UP);
+    clear(message);
   }
 
   /** A REQ for a failed delivery. */
@@ -429,35 +464,45 @@ final class NaiveChannel {
       return false;
     }
     Message message = unfinished.get(offset);
-    int strikes = message.strikes;
-    message.strikes = 0;
     message.failures++;
     if (message.failures >= attemptsMaxNow) {
       toSpent(message, DeadLetterReason.REQUEUED);
-      return true;
-    }
-    if (delay == 0 || isSpent(message) || policy.delaysRetries()) {
-      retry(message, DeadLetterReason.REQUEUED, Math.min(delay, limits.maxReqTimeoutMillis()));
-      return true;
-    }
-    if (isFullOfDeferred()) {
+    } else if (delay > 0 && !isSpent(message) && isFullOfDeferred()) {
       message.failures--;
-      message.strikes = strikes;
       return false;
+    } else {
+      retry(message, DeadLetterReason.REQUEUED, Math.min(delay, limits.maxReqTimeoutMillis()));
     }
-    message.due = now + Math.min(delay, limits.maxReqTimeoutMillis());
-    move(message, Where.DEFERRED);
+    consumers.get(consumer).answered(message);
+    clear(message);
     return true;
   }
 
-  private boolean isFullOfDeferred() {
+  /** A REQ that is no failure, for a message in flight. There must be room to defer it. */
+  void postpone(long offset, long delay) {
+    Message message = unfinished.get(offset);
+    consumers.get(message.consumer).answered(message);
+    comeBack(message, DeadLetterReason.REQUEUED, delay);
+    clear(message);
+  }
+
+  private void comeBack(Message message, DeadLetterReason reason, long delay) {
+    if (delay == 0 || isSpent(message)) {
+      toQueue(message, reason);
+    } else {
+      message.due = now + delay;
+      move(message, Where.DEFERRED);
+    }
+  }
+
+  boolean isFullOfDeferred() {
     return count(Where.DEFERRED) >= limits.maxDeferred()
         && deferredByRequeue() >= limits.maxDeferred();
   }
 
   private void retry(Message message, DeadLetterReason reason, long requested) {
-    if (!policy.delaysRetries() || isSpent(message) || isFullOfDeferred()) {
-      toQueue(message, reason);
+    if (policy.retries().min().isZero() || isSpent(message) || isFullOfDeferred()) {
+      comeBack(message, reason, requested);
       return;
     }
     long max = policy.retries().max().toMillis();
@@ -468,8 +513,8 @@ final class NaiveChannel {
     assertThat(message.due - now)
         .as("the wait of %d after %d failures", message.offset, message.failures)
         .isBetween(
-            Math.min(max, Math.max(requested, Math.round(0.8 * exact))),
-            Math.min(max, Math.max(requested, Math.round(1.2 * exact))));
+            Math.max(requested, Math.min(max, Math.round(0.8 * exact))),
+            Math.max(requested, Math.min(max, Math.round(1.2 * exact))));
     move(message, Where.DEFERRED);
   }
 
@@ -489,8 +534,7 @@ final class NaiveChannel {
     int freed = promote();
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.deadline <= now) {
-        strike(message, false);
-        retry(message, DeadLetterReason.TIMED_OUT, 0);
+        lose(message, DeadLetterReason.TIMED_OUT, consumers.get(message.consumer).inFlight == 1);
         timeouts++;
         freed++;
       }
@@ -566,7 +610,7 @@ final class NaiveChannel {
     Message message = unfinished.get(offset);
     message.attempts = 0;
     message.failures = 0;
-    message.strikes = 0;
+    clear(message);
     message.due = due;
     move(message, Where.DEFERRED);
   }
@@ -667,8 +711,7 @@ final class NaiveChannel {
     for (Message message : new ArrayList<>(unfinished.values())) {
       if (message.where == Where.IN_FLIGHT && message.consumer == consumer) {
         if (hasLeft) {
-          strike(message, true);
-          retry(message, DeadLetterReason.LEFT, 0);
+          lose(message, DeadLetterReason.LEFT, inFlight == 1);
         } else {
           toQueue(message, DeadLetterReason.NOT_FINISHED);
         }
@@ -783,8 +826,6 @@ final class NaiveChannel {
     for (Message flushed : durable.unfinished.values()) {
       Message message = flushed.copy();
       message.where = null;
-      message.strikes =
-          message.failures > 0 && (message.due == 0 || policy.delaysRetries()) ? 1 : 0;
       if (flushed.where == Where.PARKED) {
         move(message, Where.PARKED);
       } else if (message.due > 0) {

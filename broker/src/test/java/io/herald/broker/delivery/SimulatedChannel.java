@@ -12,7 +12,6 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.function.ToLongFunction;
 
@@ -89,8 +88,7 @@ final class SimulatedChannel extends ConsumerSimulation {
     private final List<Job> log = new ArrayList<>();
     private final Set<Subscription> listening = new LinkedHashSet<>();
     private long wakeAt = Long.MAX_VALUE;
-    long reservation = Isolation.NONE;
-    Optional<Subscription> reserved = Optional.empty();
+    private Map<Long, Long> announced = Map.of();
 
     private Partition(int index, int keys) {
       this.index = index;
@@ -110,14 +108,14 @@ final class SimulatedChannel extends ConsumerSimulation {
 
     private boolean moreWaits() {
       return (unread() > 0 && !ledger.order().stopsReading())
-          || ledger.readyCount() > ledger.isolation().waitingCount()
+          || ledger.readyCount() > 0
           || ledger.order().isAboutToRelease();
     }
 
     private void dispatch() {
       ledger.limitConsumers(now);
-      ledger.isolateSuspects(unread() > 0, now);
-      announceReservation();
+      ledger.isolateSuspects(unread() > 0);
+      announceReservations();
       redeliver();
       if (unread() > 0) {
         ledger.offer(ledger.readOffset(), unread(), Deferrals.NONE, now, now, this::send);
@@ -137,18 +135,15 @@ final class SimulatedChannel extends ConsumerSimulation {
       }
     }
 
-    private void announceReservation() {
-      long number = ledger.isolation().reservation();
-      if (number != reservation) {
-        reserved.ifPresent(
-            old -> after(hopMillis, () -> old.shares.reserve(index, Isolation.NONE)));
-        reservation = number;
-        reserved =
-            number == Isolation.NONE
-                ? Optional.empty()
-                : Optional.of(subscriptions.get(ledger.isolation().consumer()));
-        reserved.ifPresent(to -> after(hopMillis, () -> to.shares.reserve(index, number)));
+    private void announceReservations() {
+      Map<Long, Long> current = ledger.isolation().reservations();
+      for (Subscription to : subscriptions.values()) {
+        long number = current.getOrDefault(to.id, Isolation.NONE);
+        if (number != announced.getOrDefault(to.id, Isolation.NONE)) {
+          after(hopMillis, () -> to.shares.reserve(index, number));
+        }
       }
+      announced = current;
     }
 
     private void execute(Runnable command) {
@@ -171,9 +166,8 @@ final class SimulatedChannel extends ConsumerSimulation {
       for (long offset : taken) {
         ledger.redeliver(offset, now, now, (to, at, attempts) -> send(to, at, 1));
       }
-      if (ledger.isolation().waitingCount() > suspects) {
-        after(0, this::dispatch); // as at the end of every fetch
-      } else if (taken.length > 0 && !ledger.dispatcher.isFiltering()) {
+      boolean isAnyAside = ledger.isolation().waitingCount() > suspects;
+      if (taken.length > 0 && !isAnyAside && !ledger.dispatcher.isFiltering()) {
         assertThat(ledger.inFlightCount()).as("no busy loop").isGreaterThan(before);
       }
     }
@@ -246,7 +240,7 @@ final class SimulatedChannel extends ConsumerSimulation {
     @Override
     public void alone(int index, long reservation) {
       Partition to = partitions.get(index);
-      tell(to, () -> to.ledger.isolation().confirm(reservation));
+      tell(to, () -> to.ledger.isolation().confirm(id, reservation));
     }
 
     @Override
@@ -292,7 +286,7 @@ final class SimulatedChannel extends ConsumerSimulation {
             case TOUCH -> ledger.touch(id, offset, now);
           };
       if (!wasInFlight) {
-        ledger.respondedLate(id);
+        ledger.respondedLate(id, response == Response.TOUCH);
       } else if (response == Response.FIN) {
         worker.finished++;
       }

@@ -107,7 +107,10 @@ final class ViewCheck {
         model.queue.stream()
             .sorted(Comparator.comparing(at -> model.unfinished.get(at).attempts > 0))
             .mapToLong(Long::longValue);
-    LongStream suspects = model.suspects.stream().mapToLong(Long::longValue);
+    LongStream suspects =
+        model.suspects.stream()
+            .sorted(Comparator.comparing(at -> model.unfinished.get(at).group))
+            .mapToLong(Long::longValue);
     LongStream waiting =
         LongStream.concat(offsets(in(Where.FETCHING)), LongStream.concat(suspects, queued));
     assertThat(view.waiting(max)).isEqualTo(first(max, waiting));

@@ -96,6 +96,7 @@ class DeadLetterPublisherTest {
               0,
               Settlement.NEVER,
               "no",
+              false,
               false);
       c.channel().tell(new ChannelProtocol.Ask(request, new ReplyTarget(0, caller.ref())));
 
@@ -166,7 +167,7 @@ class DeadLetterPublisherTest {
       TestConsumer client, List<Long> ids, long delay, TestProbe<PartitionReply> caller) {
     FailMessages request =
         new FailMessages(
-            new ChannelName("c"), ids, FailMessages.TCP_CONSUMER, 0, delay, "no", false);
+            new ChannelName("c"), ids, FailMessages.TCP_CONSUMER, 0, delay, "no", false, false);
     client.channel().tell(new ChannelProtocol.Ask(request, new ReplyTarget(0, caller.ref())));
     return new WeakReference<>(request);
   }

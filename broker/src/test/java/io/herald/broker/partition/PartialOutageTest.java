@@ -202,7 +202,8 @@ class PartialOutageTest {
     consumer.consume(FILLERS);
     begin(fault);
 
-    var dead = new FailMessages(C, ids, FailMessages.TCP_CONSUMER, 0, Settlement.NEVER, "", false);
+    var dead =
+        new FailMessages(C, ids, FailMessages.TCP_CONSUMER, 0, Settlement.NEVER, "", false, false);
     assertThat(world.ask(dead).toString()).contains("unknown", "cannot be read now");
     assertThat(world.ask(dead).toString()).contains("unknown", "cannot be read now");
     recover();

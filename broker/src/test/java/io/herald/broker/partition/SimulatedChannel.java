@@ -338,8 +338,8 @@ final class SimulatedChannel {
 
   private void take() {
     boolean newWait = ledger.readOffset() < log.tail();
-    ledger.isolateSuspects(newWait, now);
-    ledger.isolation().confirm(ledger.isolation().reservation());
+    ledger.isolateSuspects(newWait);
+    ledger.isolation().reservations().forEach(ledger.isolation()::confirm);
     for (long offset : ledger.takeRedeliveries(random.nextInt(40), newWait, now)) {
       fetched.add(offset);
     }

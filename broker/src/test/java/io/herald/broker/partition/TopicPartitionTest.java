@@ -165,9 +165,7 @@ class TopicPartitionTest {
     List<Received> rest = List.of(again.next(), again.next());
     again.expectNothing();
     assertThat(rest).extracting(Received::body).containsExactlyInAnyOrder("one", "two");
-    for (Received message : rest) {
-      assertThat(message.attempts()).isEqualTo(message.body().equals("one") ? 3 : 2);
-    }
+    assertThat(rest).extracting(Received::attempts).as("a restart is no failure").containsOnly(2);
   }
 
   @Test

@@ -23,12 +23,15 @@ public enum DataFormat {
   V8(8, "1.1"),
 
   /** A large batch of messages is replicated and stored as its leader has compressed it. */
-  V9(9, "1.1");
+  V9(9, "1.1"),
+
+  /** Consumers can postpone messages, and a cursor keeps the leases of HTTP consumers. */
+  V10(10, "1.2");
 
   /** The format of a node or a record that names none. */
   public static final DataFormat OLDEST = V4;
 
-  public static final DataFormat NEWEST = V9;
+  public static final DataFormat NEWEST = V10;
 
   private final int number;
   private final String release;

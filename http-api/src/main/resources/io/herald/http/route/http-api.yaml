@@ -281,14 +281,15 @@ nsqd:
     tag: Consuming
     role: consume
     cluster: true
-    summary: Requeue or dead-letter messages
+    summary: Requeue, postpone or dead-letter messages
     description: Takes receipts, or the `id` of a message that a TCP consumer has in flight; only the latter accepts `cluster=true`. With `dead`, the response is sent after the dead letter is stored.
     query:
       <<: *settling
       delay?: Duration=0s The time until redelivery, up to `--max-req-timeout`. It cannot be combined with `dead` or `id`.
       reason?: string Why the message failed.
       dead?: string Dead-letter the message now, with this reason.
-      id?: MessageId A message in flight to a TCP consumer, which must still send FIN or REQ. Requires `dead` or `reason`.
+      postpone?: boolean=false The message has not failed. It uses no attempt, and waits only for its delay.
+      id?: MessageId A message in flight to a TCP consumer, which must still send FIN or REQ. Requires `dead`, `reason` or `postpone`.
       timestamp?: string With `id`, the message's timestamp in nanoseconds. Required if several independent nodes have the topic.
     body?: *receipts
     returns: Settlement
@@ -1215,7 +1216,7 @@ schemas:
     extends: [Message]
     fields:
       receipt: string Identifies this delivery when you finish, requeue or touch the message.
-      attempts: integer The number of deliveries, including this one.
+      attempts: integer Its failures plus one, and at least 2 for a redelivery.
       timeout_at?: time When it is redelivered unless you finish, requeue or touch it.
   ReceivedMessages:
     extends: [OfChannel]

@@ -41,7 +41,7 @@ import java.util.regex.Pattern;
  * FIN     the default          hold    no answer
  * REQ     with delay=MILLIS    TOUCH   and then no answer
  * dead    REQ with dead=       reason  REQ with reason=
- * report  dead= over HTTP
+ * report  dead= over HTTP      postpone  REQ with postpone=true
  * </pre>
  *
  * <p>With {@code stock=true}, it gives up like go-nsq: after five attempts, it sends FIN without
@@ -253,11 +253,12 @@ final class Consumer {
         connection.fin(id);
       }
       case "REQ" -> {
-        String limit =
-            run.history.nodeSettings.constantSince("max-req-timeout", subscription.begin);
-        long accepted = limit.isEmpty() ? delay : Math.min(delay, Settings.millis(limit));
-        run.history.requeued(receipt, accepted);
+        run.history.requeued(receipt, accepted(delay));
         connection.req(id, Duration.ofMillis(delay));
+      }
+      case "postpone" -> {
+        run.history.postponed(receipt, accepted(delay));
+        connection.send("REQ %s %d postpone=true\n".formatted(id, accepted(delay)));
       }
       case "dead", "reason" -> {
         run.history.reportedDead(receipt);
@@ -276,6 +277,11 @@ final class Consumer {
       case "hold" -> {}
       default -> throw new IllegalArgumentException(answer);
     }
+  }
+
+  private long accepted(long delay) {
+    String limit = run.history.nodeSettings.constantSince("max-req-timeout", subscription.begin);
+    return limit.isEmpty() ? delay : Math.min(delay, Settings.millis(limit));
   }
 
   /**

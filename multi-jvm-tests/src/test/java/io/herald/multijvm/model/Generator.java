@@ -199,7 +199,7 @@ final class Generator {
                   + KEY
                   + ";"
                   + SUB
-                  + " {poison={REQ|REQ stock=true|dead|reason|report}|others=dead};wait millis=150;{/channel/redrive T/C & /channel/redrive T/C;SUB T/C||}",
+                  + " {poison={REQ|REQ stock=true|dead|reason|report}|others={dead|hold poison=hold}};wait millis=150;{/channel/redrive T/C & /channel/redrive T/C;SUB T/C||}",
               "{/channel/redrive T/C {limit=1|reason=poison||}|/channel/redrive T/C & /channel/redrive T/C|/channel/config T/C max-attempts={1|3|}}"),
           feature(
               "import",

@@ -31,7 +31,7 @@ final class JobFeatures {
               "/channel/config a/c " + RETRY_DELAY + " {max-attempts=4|}",
               "MPUB T count=2 poison=true "
                   + KEY
-                  + ";SUB T/C stay=true poison={REQ|REQ|REQ delay=5000|hold timeout=1000};wait millis={1500|4000|8000};{CLS T/C|}",
+                  + ";SUB T/C stay=true poison={REQ|postpone delay=200|REQ delay=5000|hold timeout=1000};wait millis={1500|4000|8000};{CLS T/C|}",
               "{probe T/C {timeout=true|policy=true|}|/channel/config T/C {"
                   + RETRY_DELAY
                   + "|retry-delay=}}"),

@@ -241,7 +241,7 @@ final class Liveness {
    * Checks, without ending any fault, that a new message is accepted, delivered and retried. It may
    * wait behind a message that is only in an archive that cannot be read; its retry may not. With
    * {@code timeout=true}, the consumer lets it time out instead of requeuing it. With {@code
-   * policy=true}, it relies on the channel's timeout, or on the cap for its delay.
+   * policy=true}, it relies on the channel's timeout, or asks for more than max-retry-delay.
    */
   void probe(Step step) throws Exception {
     ChannelHistory channel = run.channel(step);
@@ -314,7 +314,8 @@ final class Liveness {
     return step.is("policy")
             && !cap.isEmpty()
             && !channel.settings.constantSince("retry-delay", now).isEmpty()
-        ? new Failure("REQ delay=" + EXCESSIVE_DELAY_MILLIS, Settings.millis(cap))
+        ? new Failure(
+            "REQ delay=" + EXCESSIVE_DELAY_MILLIS, Math.max(EXCESSIVE_DELAY_MILLIS, delay))
         : new Failure("REQ", delay);
   }
 

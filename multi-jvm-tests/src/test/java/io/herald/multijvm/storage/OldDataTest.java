@@ -79,6 +79,7 @@ class OldDataTest {
           "ManifestWithMarks",
           "MessagesWithMarks",
           "TopicWithSchedules",
+          "CursorLeased",
           "CursorRewound",
           "MessagesLost",
           "MessagesWithOrigins",

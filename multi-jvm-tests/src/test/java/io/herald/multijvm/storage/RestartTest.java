@@ -77,10 +77,36 @@ class RestartTest {
     check("killed-", unfinished);
 
     unfinished = fill("stopped-");
+    String plain = startJob("plain-jobs", "");
+    String ordered = startJob("ordered-jobs", "key");
     stopUnderClients();
     node = BrokerProcess.start(options);
     check("stopped-", unfinished);
+    finishJob("plain-jobs", plain);
+    finishJob("ordered-jobs", ordered);
     assertThat(node.loggedFailures()).isEmpty();
+  }
+
+  /** Has an HTTP worker receive the first of two jobs, and returns its receipt. */
+  private String startJob(String topic, String orderBy) throws Exception {
+    String channel = "?channel=c&topic=" + topic;
+    http().change("/topic/create?topic=" + topic);
+    http().change("/channel/create" + channel);
+    http()
+        .change(
+            "/channel/config" + channel + "&max-in-flight=1&msg-timeout=2h&order-by=" + orderBy);
+    assertThat(http().post("/mpub?key=k&topic=" + topic, "first\nsecond").status()).isEqualTo(200);
+    return http().post("/channel/receive" + channel).json().at("/messages/0/receipt").asText();
+  }
+
+  private void finishJob(String topic, String receipt) throws Exception {
+    String channel = "?channel=c&topic=" + topic;
+    assertThat(http().post("/channel/receive" + channel + "&wait=1s").json().path("messages"))
+        .as("jobs of a second worker")
+        .isEmpty();
+    assertThat(http().post("/channel/finish" + channel, receipt).status()).isEqualTo(200);
+    assertThat(http().post("/channel/receive" + channel).json().findValuesAsText("body"))
+        .containsExactly("second");
   }
 
   private void killUnderTheJavaClient() throws Exception {

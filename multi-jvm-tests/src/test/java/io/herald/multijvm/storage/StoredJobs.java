@@ -286,7 +286,8 @@ final class StoredJobs {
         .as("msg-timeout is 2h, and max-retry-delay is 8m")
         .isBetween(delivered.plus(6, MINUTES), delivered.plus(10, MINUTES));
     assertThat(text(finishMessages("running", "c", 1).get(0), "body", "attempts"))
-        .isEqualTo("interrupted 3");
+        .as("an interrupted delivery is no failure")
+        .isEqualTo("interrupted 2");
   }
 
   private void writeBlockedKey() throws Exception {

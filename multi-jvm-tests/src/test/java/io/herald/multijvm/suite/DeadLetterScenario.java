@@ -7,10 +7,13 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.multijvm.harness.HttpProbe;
 import io.herald.multijvm.integrations.CloudEventsSdkTest;
 import io.herald.testkit.Await;
+import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -20,6 +23,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Messages that fail too often or expire. */
 abstract class DeadLetterScenario extends ClientScenario {
+  private static final Duration POLL = Duration.ofMillis(100);
+
   @BeforeEach
   void createChannel() throws Exception {
     broker.http().change("/topic/create?topic=" + topic);
@@ -34,10 +39,13 @@ abstract class DeadLetterScenario extends ClientScenario {
   }
 
   private void awaitCount(String field, int count) throws Exception {
-    Await.until(
-        field + " = " + count,
-        () -> broker.http().get("/verify?topic=" + topic).json().at("/topics/0/partitions"),
-        all -> all.findValues(field).stream().mapToInt(JsonNode::asInt).sum() == count);
+    Await.until(field + " = " + count, () -> count(field), sum -> sum == count);
+  }
+
+  /** Adds up all partitions, whichever nodes lead them. */
+  private int count(String field) throws Exception {
+    JsonNode all = broker.http().get("/verify?topic=" + topic).json().at("/topics/0/partitions");
+    return all.findValues(field).stream().mapToInt(JsonNode::asInt).sum();
   }
 
   @Test
@@ -132,9 +140,11 @@ abstract class DeadLetterScenario extends ClientScenario {
     publishTo(0, "a\nb\nc");
     publishTo(1, "poison\nd\ne\nf");
     publishTo(2, "g\nh\ni");
-    crashTwiceWith(10);
-    for (int left = 10; left > 0; ) {
-      left -= finishUntilPoison(left);
+    killThriceWith(10);
+    for (int crashes = 0; !haveEnded(10); crashes++) {
+      assertThat(crashes).as("further crashes").isLessThan(5);
+      finishUntilPoison(10);
+      awaitCount("in_flight", 0);
     }
     awaitCount("finished", 9);
     awaitCount("dead_lettered", 1);
@@ -143,17 +153,76 @@ abstract class DeadLetterScenario extends ClientScenario {
   @Test
   void aMessageThatHasCrashedConsumersIsAloneInItsResponse() throws Exception {
     broker.http().change("/topic/partition/expand?partition_num=3&topic=" + topic);
-    publishTo(2, "suspect");
-    crashTwiceWith(1);
-    publishTo(0, "other\n".repeat(12));
-    publishTo(1, "other\n".repeat(12));
+    publishTo(2, "suspect\nsuspect");
+    killThriceWith(2);
+    publishTo(0, "other\n".repeat(500));
+    publishTo(1, "other\n".repeat(500));
     List<String> bodies = List.of();
     for (int requests = 0; !bodies.contains("suspect"); requests++) {
-      assertThat(requests).as("requests without the suspect").isLessThan(30);
+      assertThat(requests).as("requests without a suspect").isLessThan(30);
       String receive = "/channel/receive?channel=c&max=5&wait=20s&topic=" + topic;
       bodies = broker.http().post(receive, "").json().findValuesAsText("body");
     }
     assertThat(bodies).containsExactly("suspect");
+  }
+
+  @Test
+  void aDisconnectFailsNoneOfTheMessagesOfSeveralPartitions() throws Exception {
+    broker.http().change("/topic/partition/expand?partition_num=2&topic=" + topic);
+    broker.http().change("/channel/config?channel=c&max-attempts=1&topic=" + topic);
+    publishTo(0, "a");
+    publishTo(1, "b");
+    killThriceWith(2);
+    finishUntilPoison(2);
+    awaitCount("finished", 2);
+  }
+
+  @Test
+  void everyKindOfConsumerCanPostponeWithoutUsingAnAttempt() throws Exception {
+    broker.http().change("/channel/config?channel=c&max-attempts=1&retry-delay=1h&topic=" + topic);
+    try (NsqConnection consumer = consumer(topic)) {
+      consumer.pub(topic, "job");
+      consumer.send("REQ " + consumer.delivery().id() + " 1 postpone=true\n");
+      String id = consumer.delivery().id();
+      assertThat(requeue("&postpone=true&reason=x&id=" + id).status()).isEqualTo(400);
+      assertThat(requeue("&postpone=true&id=" + id).status()).isEqualTo(200);
+      consumer.rdy(0);
+      consumer.req(id, Duration.ofMillis(1));
+    }
+    String receipt = "&postpone=true&receipt=" + receive().path("receipt").asText();
+    assertThat(requeue(receipt + "&delay=31d").status()).isEqualTo(400);
+    assertThat(requeue(receipt + "&delay=1ms").status()).isEqualTo(200);
+    assertThat(receive().path("attempts").asInt()).isEqualTo(2);
+  }
+
+  @Test
+  void withMaxAttemptsASuccessAtTheSixthAttemptIsNoDeadLetter() throws Exception {
+    broker.http().change("/channel/config?channel=c&max-attempts=8&topic=" + topic);
+    try (NsqConnection stock = consumer(topic)) {
+      stock.pub(topic, "webhook");
+      for (int failures = 0; failures < 5; failures++) {
+        stock.req(stock.delivery().id(), Duration.ZERO);
+      }
+      ReceivedMessage sixth = stock.delivery();
+      assertThat(sixth.attempt()).isEqualTo(5);
+      stock.fin(sixth.id());
+      awaitChannel("c", "/finish_count", 1);
+    }
+  }
+
+  @Test
+  void aClientThatSendsTheDefaultTimeoutGetsTheChannels() throws Exception {
+    broker.http().change("/channel/config?channel=c&msg-timeout=2h&topic=" + topic);
+    try (NsqConnection consumer = broker.connect()) {
+      consumer.identify("{\"msg_timeout\":60000}");
+      consumer.sub(topic, "c");
+      consumer.rdy(1);
+      consumer.pub(topic, "long job");
+      consumer.delivery();
+      String peek = "/channel/peek?channel=c&state=inflight&topic=" + topic;
+      String until = broker.http().get(peek).json().findValue("deadline").asText();
+      assertThat(Instant.parse(until)).isAfter(Instant.now().plus(Duration.ofHours(1)));
+    }
   }
 
   private void publishTo(int partition, String lines) throws Exception {
@@ -161,34 +230,35 @@ abstract class DeadLetterScenario extends ClientScenario {
     assertThat(broker.http().post(target, lines).status()).isEqualTo(200);
   }
 
-  private void crashTwiceWith(int messages) throws Exception {
-    for (int life = 1; life <= 2; life++) {
-      try (NsqConnection crashing = consumer(topic)) {
-        crashing.rdy(30);
+  private void killThriceWith(int messages) throws Exception {
+    for (int life = 1; life <= 3; life++) {
+      try (NsqConnection killed = consumer(topic)) {
+        killed.rdy(30);
         for (int n = 0; n < messages; n++) {
-          assertThat(crashing.delivery().attempt()).isEqualTo(life);
+          assertThat(killed.delivery().attempt()).isEqualTo(Math.min(life, 2));
         }
       }
       awaitCount("in_flight", 0);
     }
   }
 
-  /** Runs a consumer that crashes on "poison", and returns how many messages it has received. */
-  private int finishUntilPoison(int max) throws Exception {
+  /** Runs a consumer that crashes on "poison", until it does or all messages have ended. */
+  private void finishUntilPoison(int messages) throws Exception {
     try (NsqConnection consumer = consumer(topic)) {
       consumer.rdy(30);
-      for (int received = 1; ; received++) {
-        ReceivedMessage message = consumer.delivery();
-        assertThat(message.attempt()).isEqualTo(3);
-        awaitCount("in_flight", 1);
-        if (!message.text().equals("poison")) {
-          consumer.fin(message.id());
-        }
-        if (message.text().equals("poison") || received == max) {
-          return received;
+      while (true) {
+        Optional<ReceivedMessage> message = consumer.poll(POLL).map(Frame::delivery);
+        if (message.isPresent() && !message.get().text().equals("poison")) {
+          consumer.fin(message.get().id());
+        } else if (message.isPresent() || haveEnded(messages)) {
+          return;
         }
       }
     }
+  }
+
+  private boolean haveEnded(int messages) throws Exception {
+    return count("finished") + count("dead_lettered") == messages;
   }
 
   @Test

@@ -213,6 +213,14 @@ public sealed interface CursorEvent {
     }
   }
 
+  /** The channel has stopped with these deliveries under way. Any later event ends the leases. */
+  record CursorLeased(List<Lease> leases) implements CursorEvent {
+    @Override
+    public long entryCount() {
+      return leases.size();
+    }
+  }
+
   /** Every message below {@code upTo} was dropped. */
   record CursorEmptied(long upTo) implements CursorEvent {}
 

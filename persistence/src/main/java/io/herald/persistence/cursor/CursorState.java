@@ -3,6 +3,7 @@ package io.herald.persistence.cursor;
 import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
+import io.herald.persistence.cursor.CursorEvent.CursorLeased;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
@@ -30,6 +31,7 @@ import java.util.stream.IntStream;
  * @param seeks the number of seeks on the channel, and the target of the latest seek
  * @param outcomes how the finished messages have ended
  * @param reasons why the blocked messages have failed
+ * @param leases the deliveries that were under way when the channel stopped cleanly
  */
 public record CursorState(
     long ackFloor,
@@ -43,7 +45,8 @@ public record CursorState(
     long flushNumber,
     Seeks seeks,
     StoredOutcomes outcomes,
-    BlockedReasons reasons) {
+    BlockedReasons reasons,
+    List<Lease> leases) {
 
   /**
    * The seeks of a channel, each of which may cause finished messages to be delivered again.
@@ -96,7 +99,8 @@ public record CursorState(
         0,
         Seeks.NONE,
         StoredOutcomes.NONE,
-        BlockedReasons.NONE);
+        BlockedReasons.NONE,
+        List.of());
   }
 
   /** Whether it has due times but no longest delay, as the first layout of format 4 stored it. */
@@ -158,12 +162,15 @@ public record CursorState(
         outcomesAfter(event),
         reasons.with(
             event instanceof CursorAdvanced flush ? flush.reasons() : BlockedReasons.NONE,
-            next.pending));
+            next.pending),
+        event instanceof CursorLeased leased ? leased.leases() : List.of());
   }
 
   private StoredOutcomes outcomesAfter(CursorEvent event) {
     if (event instanceof CursorAdvanced flush) {
       return outcomesAfterFlush(flush);
+    } else if (event instanceof CursorLeased) {
+      return outcomes;
     } else if (event instanceof CursorEmptied emptied) {
       return outcomes.unsureOf(ackFloor, emptied.upTo());
     } else if (event instanceof CursorSeeked seeked) {
@@ -227,6 +234,9 @@ public record CursorState(
     }
     if (event instanceof CursorOpened opened) {
       return startingAt(opened.startOffset()).replayingTo(opened.replayedTo());
+    }
+    if (event instanceof CursorLeased) {
+      return this;
     }
     throw new AssertionError("unhandled " + event);
   }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
+import io.herald.persistence.cursor.CursorEvent.CursorLeased;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
@@ -36,6 +37,10 @@ class CursorRecordsTest extends GoldenFilesTest {
         new CursorAdvanced(
             1_000_000, FINISHED, 1_005_000, PENDING, DEAD, EXPIRED, 70_000, SKIPPED, 1_004_000));
     samples.put("CursorEmptied", new CursorEmptied(Long.MAX_VALUE));
+    samples.put(
+        "CursorLeased",
+        new CursorLeased(
+            List.of(new Lease(1_000_000, 77, 1_800_000_000_000L, 1_800_000_060_000L, 60_000))));
     samples.put("CursorRewound", new CursorRewound(300));
     samples.put("CursorSeeked", new CursorSeeked(246_000_000_001L, 0, false));
     samples.put(

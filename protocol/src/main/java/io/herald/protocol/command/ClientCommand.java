@@ -195,17 +195,27 @@ public sealed interface ClientCommand {
 
   /**
    * Requeues a message, to be redelivered after {@code delayMillis}. Herald's options, which nsqd
-   * ignores, carry a URL-encoded failure reason. With {@code dead}, the message is dead-lettered
-   * instead.
+   * ignores, carry a URL-encoded failure reason and set the {@link Intent}.
    *
    * <pre>
    *   REQ 000015c579c3f000 90000 reason=no+such+customer
    *   REQ 000015c579c3f000 0 dead=no+such+customer
+   *   REQ 000015c579c3f000 500 postpone=true
    * </pre>
    *
    * @param why the failure reason; empty = none given
    */
-  record Req(long id, long delayMillis, String why, boolean isDead) implements ClientCommand {
+  record Req(long id, long delayMillis, String why, Intent intent) implements ClientCommand {
+    public enum Intent {
+      PLAIN,
+      /** The message is dead-lettered instead. */
+      DEAD,
+      /** The message has not failed. */
+      POSTPONE,
+      /** The application has not chosen the delay. */
+      DEFAULT_DELAY
+    }
+
     /**
      * Why a value of {@code dead} is rejected, over TCP and HTTP; empty if it is valid. A client
      * that takes the option for a flag would dead-letter the messages that it wants to retry.

@@ -26,7 +26,9 @@ import java.net.URLDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 
 /**
@@ -40,7 +42,7 @@ public final class CommandDecoder {
   private static final int FIN_LINE_BYTES = Integer.BYTES + MessageId.LENGTH + 1;
 
   /** The options of {@link Req}. */
-  private static final List<String> REQ_OPTIONS = List.of("reason", "dead");
+  private static final List<String> REQ_OPTIONS = List.of("reason", "dead", "postpone", "default");
 
   /** The commands that are followed by a message ID. */
   private static final List<Word> WITH_ID = List.of(Word.FIN, Word.REQ, Word.TOUCH);
@@ -272,34 +274,48 @@ public final class CommandDecoder {
     if (delayMillis < 0) {
       throw invalid("REQ could not parse timeout " + printable(line.text(2)));
     }
-    String why = "";
-    boolean isDead = false;
-    boolean hasOption = false;
+    if (line.count() == 3) {
+      return new Req(id, delayMillis, "", Req.Intent.PLAIN);
+    }
+    Map<String, String> options = new HashMap<>();
     for (int token = 3; token < line.count(); token++) {
       String option = line.text(token);
       int equals = option.indexOf('=');
       String name = equals < 0 ? option : option.substring(0, equals);
       if (equals >= 0 && REQ_OPTIONS.contains(name)) {
-        hasOption = true;
-        String value = decoded(option.substring(equals + 1));
-        if (name.equals("dead")) {
-          Optional<String> problem = Req.deadProblem(value);
-          if (problem.isPresent()) {
-            return new InvalidReq(id, problem.get());
-          }
-          isDead = true;
-        }
-        if (why.isEmpty() || !name.equals("dead")) { // dead=true reason=TEXT means TEXT
-          why = value;
-        }
-      } else if (equals >= 0 || REQ_OPTIONS.contains(name) || (hasOption && !name.isEmpty())) {
+        options.put(name, decoded(option.substring(equals + 1)));
+      } else if (equals >= 0
+          || REQ_OPTIONS.contains(name)
+          || (!options.isEmpty() && !name.isEmpty())) {
         return new InvalidReq(
             id,
-            "unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded"
+            "unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded, or postpone=true"
                 .formatted(printable(name)));
       } // other words are ignored, as in nsqd
     }
-    return new Req(id, delayMillis, why, isDead); // the channel caps it at --max-req-timeout
+    return req(id, delayMillis, options);
+  }
+
+  private static ClientCommand req(long id, long delayMillis, Map<String, String> options) {
+    for (String flag : List.of("postpone", "default")) {
+      if (!List.of("true", "false").contains(options.getOrDefault(flag, "false"))) {
+        return new InvalidReq(id, flag + ": must be true or false");
+      }
+    }
+    String reason = options.getOrDefault("reason", "");
+    String dead = options.get("dead");
+    if ("true".equals(options.get("postpone"))) {
+      return dead == null && reason.isEmpty()
+          ? new Req(id, delayMillis, "", Req.Intent.POSTPONE)
+          : new InvalidReq(id, "postpone: cannot be combined with reason or dead");
+    } else if (dead != null) {
+      return Req.deadProblem(dead)
+          .<ClientCommand>map(problem -> new InvalidReq(id, problem))
+          .orElse(new Req(id, delayMillis, reason.isEmpty() ? dead : reason, Req.Intent.DEAD));
+    }
+    boolean isDefault = "true".equals(options.get("default"));
+    return new Req(
+        id, delayMillis, reason, isDefault ? Req.Intent.DEFAULT_DELAY : Req.Intent.PLAIN);
   }
 
   private static String decoded(String text) {

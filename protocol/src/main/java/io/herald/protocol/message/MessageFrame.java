@@ -91,7 +91,7 @@ public final class MessageFrame {
     return MessageId.decode(frames, at + ID_AT);
   }
 
-  /** The number of deliveries, including this one: 1 to 65535. */
+  /** The attempts that a consumer is shown: 1 to 65535. */
   public static int attempts(byte[] frames, int at) {
     return (short) SHORT.get(frames, at + ATTEMPTS_AT) & 0xffff;
   }

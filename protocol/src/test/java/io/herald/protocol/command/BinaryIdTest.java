@@ -20,7 +20,11 @@ class BinaryIdTest {
     String input = "SUB t c 10\nTOUCH " + id + "\nREQ " + id + " 5\nFIN " + id + "\nRDY 2\n";
     for (int chunk = 1; chunk <= input.length(); chunk++) {
       assertThat(decode(input, chunk))
-          .endsWith(new Touch(number), new Req(number, 5, "", false), new Fin(number), new Rdy(2))
+          .endsWith(
+              new Touch(number),
+              new Req(number, 5, "", Req.Intent.PLAIN),
+              new Fin(number),
+              new Rdy(2))
           .hasSize(5);
     }
   }

@@ -119,7 +119,7 @@ class CommandDecoderTest {
             "Rdy[count=1]",
             "Rdy[count=0]",
             "Fin[id=" + DECIMAL_ID + "]",
-            "Req[id=" + DECIMAL_ID + ", delayMillis=5000, why=, isDead=false]",
+            "Req[id=" + DECIMAL_ID + ", delayMillis=5000, why=, intent=PLAIN]",
             "Touch[id=" + DECIMAL_ID + "]",
             "Cls[]");
   }
@@ -348,7 +348,7 @@ class CommandDecoderTest {
         .containsExactly(
             "Nop[]",
             "Fin[id=" + DECIMAL_ID + "]",
-            "Req[id=" + DECIMAL_ID + ", delayMillis=0, why=, isDead=false]");
+            "Req[id=" + DECIMAL_ID + ", delayMillis=0, why=, intent=PLAIN]");
   }
 
   @Test
@@ -356,7 +356,7 @@ class CommandDecoderTest {
     assertThat(decoded(CONNECTED, withBody(bytes("x"), "DPUB", "t", "5001")))
         .containsExactly("E_INVALID DPUB timeout 5001 out of range 0-5000");
     assertThat(decoded(SUBSCRIBED, line("REQ", ID, "5001")))
-        .containsExactly("Req[id=" + DECIMAL_ID + ", delayMillis=5001, why=, isDead=false]");
+        .containsExactly("Req[id=" + DECIMAL_ID + ", delayMillis=5001, why=, intent=PLAIN]");
   }
 
   @Test
@@ -373,13 +373,13 @@ class CommandDecoderTest {
                 line("REQ", ID, "7", "reason=100%"),
                 line("REQ", ID, "7", "anything")))
         .containsExactly(
-            req + "café shut, isDead=false]",
-            req + "x, isDead=true]",
-            req + "x, isDead=true]",
-            req + "a=b, isDead=true]",
-            req + ", isDead=true]",
-            req + "100%, isDead=false]",
-            req + ", isDead=false]");
+            req + "café shut, intent=PLAIN]",
+            req + "x, intent=DEAD]",
+            req + "x, intent=DEAD]",
+            req + "a=b, intent=DEAD]",
+            req + ", intent=DEAD]",
+            req + "100%, intent=PLAIN]",
+            req + ", intent=PLAIN]");
   }
 
   @Test
@@ -387,7 +387,7 @@ class CommandDecoderTest {
     String invalid =
         "InvalidReq[id="
             + DECIMAL_ID
-            + ", problem=unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded]";
+            + ", problem=unknown option \"%s\"; use reason=TEXT or dead=TEXT, URL-encoded, or postpone=true]";
     assertThat(
             decoded(
                 SUBSCRIBED,
@@ -435,7 +435,7 @@ class CommandDecoderTest {
   void hugeNumbersDoNotOverflow() {
     assertThat(decoded(SUBSCRIBED, line("REQ", ID, "99999999999999999999999")))
         .containsExactly(
-            "Req[id=" + DECIMAL_ID + ", delayMillis=9223372036854775807, why=, isDead=false]");
+            "Req[id=" + DECIMAL_ID + ", delayMillis=9223372036854775807, why=, intent=PLAIN]");
     assertThat(decoded(SUBSCRIBED, line("RDY", "18446744073709551617")))
         .containsExactly("E_INVALID RDY count 9223372036854775807 out of range 0-100");
   }

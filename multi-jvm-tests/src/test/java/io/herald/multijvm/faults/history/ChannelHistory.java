@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
@@ -410,9 +411,19 @@ public final class ChannelHistory {
    * node may notice late that another one has left.
    */
   boolean isOnlyConsumer(ConsumerSession session, long from, long to, Limits limits) {
+    return areOtherConsumers(any -> false, session, from, to, limits);
+  }
+
+  /** Whether a condition holds for all other consumers that may have got messages in a period. */
+  boolean areOtherConsumers(
+      Predicate<ConsumerSession> condition,
+      ConsumerSession session,
+      long from,
+      long to,
+      Limits limits) {
     long since = from - limits.late().toMillis();
     for (ConsumerSession other : sessions) {
-      if (other != session && mayBeSubscribed(other, since, to)) {
+      if (other != session && mayBeSubscribed(other, since, to) && !condition.test(other)) {
         return false;
       }
     }

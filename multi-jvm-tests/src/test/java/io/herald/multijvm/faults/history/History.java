@@ -218,6 +218,12 @@ public final class History implements AutoCloseable {
     say(receipt, State.REQUEUED, "req " + delayMillis);
   }
 
+  /** A REQ that is no failure is about to be sent. */
+  public void postponed(Receipt receipt, long delayMillis) {
+    receipt.isPostponed = true;
+    requeued(receipt, delayMillis);
+  }
+
   /** A request to dead-letter it, or the reason for its failure, is about to be sent. */
   public void reportedDead(Receipt receipt) {
     receipt.isReportedDead = true;

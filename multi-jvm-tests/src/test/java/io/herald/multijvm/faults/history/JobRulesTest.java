@@ -46,10 +46,11 @@ class JobRulesTest {
   @CsvSource({
     "1, 0, 800,",
     "1, 0, 700, too early",
-    "2, 0, 1500, too early",
+    "3, 0, 2300, too early",
     "3, 0, 3000,",
     "1, 2000, 1900, too early",
-    "1, 9000, 3000,"
+    "1, 9000, 3000, too early",
+    "1, 9000, 9000,"
   })
   void aRetryDelayDoublesUpToItsCap(int attempt, int requested, int wait, String finding) {
     set("retry-delay", "1s");
@@ -58,6 +59,32 @@ class JobRulesTest {
     history.requeued(receive(message, message.id, attempt), requested);
     now += wait;
     receive(message, message.id, attempt + 1);
+    assertFinding(finding);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1,", "2, dead-lettered for shared losses"})
+  void aDisconnectFailsOnlyAMessageThatWasAlone(int messages, String finding) {
+    set("max-attempts", "1");
+    Message message = publish(0, "");
+    receive(message);
+    if (messages > 1) {
+      receive(publish(0, ""));
+    }
+    history.closed(session, "killed");
+    session = open();
+    receive(message, message.id + 100, 1);
+    assertFinding(finding);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"200, 3,", "100, 3, too early", "200, 4, attempts are skipped"})
+  void aPostponementUsesNeitherTheRetryDelayNorAnAttempt(int wait, int attempt, String finding) {
+    set("retry-delay", "1m");
+    Message message = publish(0, "");
+    history.postponed(receive(message, message.id, 3), 200);
+    now += wait;
+    receive(message, message.id, attempt);
     assertFinding(finding);
   }
 

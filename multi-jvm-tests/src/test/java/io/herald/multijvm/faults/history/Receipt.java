@@ -49,6 +49,9 @@ public final class Receipt {
   /** Whether the consumer has asked to dead-letter it, or has given a reason for its failure. */
   volatile boolean isReportedDead;
 
+  /** Whether the consumer has given it back without failing it. */
+  volatile boolean isPostponed;
+
   Receipt(
       ConsumerSession session,
       Message message,
@@ -81,6 +84,11 @@ public final class Receipt {
   /** The broker's message ID as on the wire. */
   public String messageId() {
     return MessageId.toString(id);
+  }
+
+  /** Whether its consumer has requeued it as a failure. */
+  boolean hasFailed() {
+    return state == State.REQUEUED && !isPostponed;
   }
 
   boolean hasFin() {

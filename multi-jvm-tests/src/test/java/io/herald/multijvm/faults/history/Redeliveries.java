@@ -5,6 +5,8 @@ import static io.herald.multijvm.faults.history.Invariant.I6_TIMELY;
 
 import io.herald.multijvm.faults.history.Receipt.State;
 import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 
 /**
  * Checks when a message may be redelivered (I3, and the attempt counts of I6). Outside a fault,
@@ -95,15 +97,26 @@ final class Redeliveries {
     }
   }
 
-  /** A message repeats its last attempt if its dead letter is rejected, and may after a move. */
+  /**
+   * Attempts count failures, but any redelivery is at least the second, and a client may be shown
+   * at most five. A message repeats its last attempt if its dead letter is rejected, and may after
+   * a move.
+   */
   private void checkAttempt(ChannelHistory channel, Receipt before, Receipt again) {
     long at = again.receivedAt;
-    if (isHandedOver(before, at)) {
+    boolean mayBeCapped =
+        Math.max(before.attempt, again.attempt) >= 5
+            && !channel.settings.isUnset("max-attempts", before.sentAfter(), at);
+    if (isHandedOver(before, at) || mayBeCapped) {
       return;
     }
-    if (again.attempt <= before.attempt && !channel.mayBeDeadLetter(again.message, at)) {
+    boolean mustRise = before.attempt == 1 || (before.attempt > 2 && before.hasFailed());
+    boolean wasAnswered = before.state == State.REQUEUED && !mayHaveCrossed(before, again);
+    if (again.attempt < before.attempt + (mustRise && wasAnswered ? 1 : 0)
+        && !channel.mayBeDeadLetter(again.message, at)) {
       add(I6_TIMELY, "attempts do not rise", before, again);
-    } else if (again.attempt > before.attempt + 1
+    } else if (wasAnswered
+        && again.attempt > Math.max(2, before.attempt + (before.isPostponed ? 0 : 1))
         && before.session == again.session
         && channel.isOnlyConsumer(again.session, before.sentAfter(), at, limits)) {
       add(I6_TIMELY, "attempts are skipped", before, again);
@@ -118,6 +131,8 @@ final class Redeliveries {
         && isSettled(before, again)
         && !mayHaveCrossed(before, again)) {
       add(I3_SETTLED, "came again after FIN", before, again);
+    } else if (SharedLosses.wereItsOnlyLosses(again, limits)) {
+      add(I3_SETTLED, "was dead-lettered for shared losses", before, again);
     }
   }
 
@@ -126,7 +141,10 @@ final class Redeliveries {
     String limit =
         channel.settings.constant("max-attempts", receipt.sentAfter(), receipt.receivedAt);
     if (!limit.isEmpty()
-        && receipt.count > Integer.parseInt(limit)
+        && Stream.iterate(receipt.previous, Objects::nonNull, each -> each.previous)
+                .filter(Receipt::hasFailed)
+                .count()
+            >= Integer.parseInt(limit)
         && !history.wasDiskSmall
         && channel.isUndisturbed(receipt.sentAfter(), receipt.receivedAt)) {
       violations.add(I3_SETTLED, "exceeds max-attempts: " + receipt);
@@ -142,7 +160,8 @@ final class Redeliveries {
    * another.
    */
   private static boolean isOldNews(Receipt before, Receipt again) {
-    return again.attempt < before.attempt
+    return (again.attempt < before.attempt
+            || (again.attempt == before.attempt && again.attempt > 1))
         && again.session != before.session
         && again.session.openedAt <= before.receivedAt;
   }
@@ -201,11 +220,12 @@ final class Redeliveries {
         && before.session.brokenAt() > at;
   }
 
-  /** A delivery without a reply fails when it times out or its consumer leaves. */
+  /** A delivery without a reply may fail when it times out or its consumer leaves. */
   private boolean skipsRetryDelay(Receipt before, Receipt again) {
     long at = again.receivedAt;
     if (before.releasedAt != Long.MAX_VALUE
         || again.attempt <= before.attempt
+        || (again.attempt == 2 && !SharedLosses.isAlone(before, at))
         || before.session.brokenAt() <= at
         || before.previous != null // the reply to that delivery may have applied to this one
         || isHandedOver(before, at)) {

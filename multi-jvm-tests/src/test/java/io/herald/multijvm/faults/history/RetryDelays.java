@@ -7,14 +7,10 @@ final class RetryDelays {
 
   private RetryDelays() {}
 
-  /** The earliest retry of a requeued delivery. The cap also shortens the requested delay. */
-  static long requeuedUntil(Receipt failed, long until) {
-    Settings settings = failed.session.channel.settings;
-    if (settings.isUnset("retry-delay", failed.sentAfter(), until)) {
-      return failed.requeuedUntil;
-    }
-    long requested = Math.min(failed.requeuedUntil, failed.saidAt + cap(failed, until));
-    return Math.max(requested, failed.saidAt + shortest(failed, until));
+  /** The earliest retry of a requeued delivery. */
+  static long requeuedUntil(Receipt requeued, long until) {
+    long wait = requeued.isPostponed ? 0 : shortest(requeued, until);
+    return Math.max(requeued.requeuedUntil, requeued.saidAt + wait);
   }
 
   /** The shortest wait after a failure, which doubles with each failure and has 20% jitter. */
@@ -29,9 +25,11 @@ final class RetryDelays {
         || !history.nodeSettings.isUnset("max-deferred-per-channel", from, until)) {
       return 0;
     }
-    boolean haveAllFailed =
+    boolean isCounted =
         failed.isOriginal() && channel.isUndisturbed(failed.message.publish.begin, until);
-    int doublings = haveAllFailed ? Math.min(failed.attempt - 1, DOUBLINGS_MAX) : 0;
+    int earlier =
+        failed.attempt == 2 ? 0 : failed.attempt - 1; // any redelivery is at least the second
+    int doublings = isCounted ? Math.min(earlier, DOUBLINGS_MAX) : 0;
     return Math.min(first << doublings, cap(failed, until)) * 4 / 5;
   }
 
