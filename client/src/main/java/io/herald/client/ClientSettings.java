@@ -90,7 +90,7 @@ public final class ClientSettings {
       duration("backoff_multiplier", "1s", "0", "60m");
 
   /**
-   * The number of deliveries after which a failing message is dead-lettered; 0 leaves this to the
+   * A message that fails in this attempt or a later one is dead-lettered; 0 leaves this to the
    * broker.
    */
   public static final Setting<Integer> MAX_ATTEMPTS = whole("max_attempts", 0, 0, 65_535);

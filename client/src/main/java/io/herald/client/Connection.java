@@ -120,6 +120,7 @@ final class Connection implements AutoCloseable {
   private long messageTimeoutMillis;
   private boolean supportsHeaders;
   private boolean supportsTimestamps;
+  private boolean supportsPostpone;
   private String siteId = "";
   private volatile Thread writer;
   private volatile Thread restingReader; // the run thread, while other threads may read
@@ -172,6 +173,11 @@ final class Connection implements AutoCloseable {
     return supportsTimestamps;
   }
 
+  /** Whether a REQ may have the options {@code postpone} and {@code default}. */
+  boolean supportsPostpone() {
+    return supportsPostpone;
+  }
+
   /** See {@link Message#siteId}. */
   String siteId() {
     return siteId;
@@ -205,6 +211,7 @@ final class Connection implements AutoCloseable {
     messageTimeoutMillis = granted.path("msg_timeout").asLong();
     supportsHeaders = granted.path("headers").asBoolean();
     supportsTimestamps = granted.path("timestamps").asBoolean();
+    supportsPostpone = granted.path("postpone").asBoolean();
     siteId = granted.path("site_id").asText();
     if (siteId.isEmpty() && granted.has("site_id")) {
       throw new IOException("the node has not joined its cluster yet");
@@ -233,6 +240,7 @@ final class Connection implements AutoCloseable {
         .put("partition_keys", true)
         .put("message_ids", true)
         .put("timestamps", true)
+        .put("postpone", true)
         .put("site_id", true)
         .put("auto_touch", settings.value(TOUCH)) // so the reported timeout applies in any channel
         .put("heartbeat_interval", settings.value(HEARTBEAT_INTERVAL).toMillis())
@@ -584,6 +592,7 @@ final class Connection implements AutoCloseable {
 
   private void write(Handler handler) {
     while (!isClosed) {
+      boolean isLast = ends; // read first, so that no command from before the end is missed
       if (isWanted.get()) {
         writing.lock();
         try {
@@ -591,7 +600,7 @@ final class Connection implements AutoCloseable {
         } finally {
           writing.unlock();
         }
-      } else if (ends) {
+      } else if (isLast) {
         endOutput();
         return;
       } else {

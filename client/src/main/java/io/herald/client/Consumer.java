@@ -63,6 +63,7 @@ public final class Consumer implements AutoCloseable {
   private final String channel;
   private final ClientSettings settings;
   private final ClientListener listener;
+  private final boolean isStream;
   private final Discovery discovery;
   private final HandlerRunner handlers;
   private final ScheduledExecutorService clock =
@@ -91,6 +92,7 @@ public final class Consumer implements AutoCloseable {
     this.channel = builder.channel;
     this.settings = builder.settings.checked();
     this.listener = builder.listener;
+    this.isStream = builder.isStream;
     this.waiting = new Inbox(settings.value(MAX_BUFFERED_BYTES));
     this.deadLetters = new DeadLetters(settings);
     this.maxInFlight = Math.min(builder.startsWith, settings.value(MAX_IN_FLIGHT));
@@ -102,8 +104,7 @@ public final class Consumer implements AutoCloseable {
             settings.nanos(BACKOFF_MULTIPLIER),
             settings.nanos(MAX_BACKOFF_DURATION),
             () -> isRandom ? ThreadLocalRandom.current().nextDouble() : 1);
-    var application =
-        new HandlerRunner.Application(handler, batchHandler, listener, builder.isStream);
+    var application = new HandlerRunner.Application(handler, batchHandler, listener, isStream);
     this.handlers = new HandlerRunner(topic + "/" + channel, settings, waiting, application);
     handlers.start();
     every(TICK_MILLIS, this::tick);
@@ -365,6 +366,8 @@ public final class Consumer implements AutoCloseable {
     private final CommandBuffer commands = new CommandBuffer();
     private final InFlightMessages inFlight = new InFlightMessages();
     private volatile boolean hasEnded;
+    private volatile boolean isLeaving; // the consumer no longer waits for its handler
+    private volatile boolean hasReceivedAll; // the broker has confirmed CLS
 
     private Session(Connection connection, String address, boolean isTopicOrdered) {
       this.connection = connection;
@@ -429,7 +432,12 @@ public final class Consumer implements AutoCloseable {
 
     @Override
     public void onResponse(String answer) {
-      LOG.debug("{}/{}: {} sent {}", topic, channel, address, Printable.of(answer)); // CLOSE_WAIT
+      LOG.debug("{}/{}: {} sent {}", topic, channel, address, Printable.of(answer));
+      if (answer.equals("CLOSE_WAIT")) {
+        caughtUp();
+        hasReceivedAll = true;
+        postponeIfLeaving();
+      }
     }
 
     /** Only logs the error, because the broker closes the connection after a fatal one. */
@@ -454,10 +462,38 @@ public final class Consumer implements AutoCloseable {
         inFlight.addNew(arrived, now);
       }
       received.add(arrived.size());
+      postponeIfLeaving();
       waiting.add(arrived);
       arrived = new ArrayList<>();
       while (!waiting.awaitRoom(TICK_MILLIS) && !connection.isClosed()) {
         send("NOP\n"); // the broker's heartbeats are behind the unread messages
+      }
+    }
+
+    private void leave() {
+      isLeaving = true;
+      postponeIfLeaving();
+    }
+
+    /**
+     * Ends the connection only after its last message, because the broker may count a disconnect as
+     * a failure. That is right only for what a stream's subscriber has received and never
+     * acknowledged: a subscriber that fails on a message cancels like one that stops.
+     */
+    private void postponeIfLeaving() {
+      if (!isLeaving) {
+        return;
+      }
+      boolean isLast = hasReceivedAll;
+      List<Message> left;
+      synchronized (this) {
+        left = inFlight.all();
+      }
+      left.removeIf(message -> isStream && message.isFinishedLater());
+      left.forEach(message -> message.postpone(Duration.ZERO));
+      if (isLast) {
+        connection.wake(); // another thread may have added a command, and not woken it yet
+        connection.end();
       }
     }
 
@@ -498,11 +534,20 @@ public final class Consumer implements AutoCloseable {
       return requeue(message, Message.Outcome.REQUEUED, delay, backsOff, "");
     }
 
+    @Override
+    public boolean postpone(Message message, Duration delay, boolean backsOff) {
+      String option = connection.supportsPostpone() ? " postpone=true" : "";
+      return requeue(message, Message.Outcome.POSTPONED, delay, backsOff, option);
+    }
+
     /** Requeues or dead-letters a message whose handler threw an exception. */
     @Override
     public void failed(Message message, Throwable thrown, boolean isLogged) {
       if (!isLogged) {
         handlers.logFailure(message, thrown);
+      }
+      if (message.outcome != Message.Outcome.NONE) {
+        return; // for example, close() has postponed it and interrupted the handler
       }
       Throwable failure = Message.causeOf(thrown);
       int attemptsMax = settings.value(MAX_ATTEMPTS);
@@ -510,13 +555,14 @@ public final class Consumer implements AutoCloseable {
         handlers.deadLetter(message, String.valueOf(failure.getMessage()), false);
       } else if (attemptsMax > 0 && message.attempts() >= attemptsMax) {
         handlers.deadLetter(message, failure.toString(), true);
-      } else {
+      } else { // the broker may shorten a default delay that would block an ordering key
         requeue(
             message,
             Message.Outcome.REQUEUED,
             delayAfter(message.attempts()),
             true,
-            option("reason", failure.toString()));
+            option("reason", failure.toString())
+                + (connection.supportsPostpone() ? " default=true" : ""));
       }
     }
 
@@ -562,9 +608,9 @@ public final class Consumer implements AutoCloseable {
       requeued.increment();
       if (backsOff) { // an immediate redelivery counts as a new failure
         boolean isSoon = delay.isNegative() || delay.isZero();
-        afterAnswer(isSoon ? message.id() + " " + message.attempts() : message.id());
+        afterAnswer(isSoon ? message.id() + " " + requeued.sum() : message.id());
       } else {
-        connection.wake();
+        afterAnswer();
       }
       return true;
     }
@@ -574,10 +620,14 @@ public final class Consumer implements AutoCloseable {
      * empty on success.
      */
     private void afterAnswer(String failed) {
-      connection.wake();
+      afterAnswer();
       if (isFailing || !failed.isEmpty()) {
         adjust(failed);
       }
+    }
+
+    private void afterAnswer() {
+      connection.wake();
       if (isClosing) {
         synchronized (Consumer.this) {
           Consumer.this.notifyAll();
@@ -655,7 +705,7 @@ public final class Consumer implements AutoCloseable {
 
   /**
    * Stops receiving and waits up to {@code close_timeout} for in-flight messages to be finished or
-   * requeued. The broker redelivers any that remain. Returns immediately if called from a handler.
+   * requeued. Any that remain are postponed. Returns immediately if called from a handler.
    */
   @Override
   public void close() {
@@ -687,7 +737,8 @@ public final class Consumer implements AutoCloseable {
     sessions().forEach(session -> session.send("CLS\n"));
     try {
       awaitAnswers(System.nanoTime() + limit.toNanos());
-      sessions().forEach(session -> session.connection.end());
+      sessions().forEach(Session::leave);
+      handlers.close(); // a full inbox would keep the last messages unread
       long deadline = System.nanoTime() + DISCONNECT_NANOS;
       for (Link link : links) {
         link.awaitEnd(deadline - System.nanoTime());
@@ -721,7 +772,7 @@ public final class Consumer implements AutoCloseable {
    *
    * @param received messages received, including redeliveries
    * @param finished messages finished
-   * @param requeued messages requeued or dead-lettered
+   * @param requeued messages requeued, postponed or dead-lettered
    * @param inFlight messages in flight
    * @param connections open connections
    */

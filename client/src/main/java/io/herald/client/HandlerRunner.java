@@ -107,18 +107,18 @@ final class HandlerRunner {
   /** Handles messages on this thread, or on the application's executor. */
   private void run(List<Message> messages, Runnable work) {
     if (executor.isEmpty()) {
-      work.run();
+      runGuarded(messages, work);
       return;
     }
     try {
-      executor.get().execute(() -> runOnExecutor(messages, work));
+      executor.get().execute(() -> runGuarded(messages, work));
     } catch (RejectedExecutionException e) {
-      LOG.warn("{}: the executor rejected the task; requeueing", name, e);
-      messages.forEach(Message::requeue);
+      LOG.warn("{}: the executor rejected the task; postponing its messages", name, e);
+      messages.forEach(Message::postponeWithBackoff);
     }
   }
 
-  private void runOnExecutor(List<Message> messages, Runnable work) {
+  private void runGuarded(List<Message> messages, Runnable work) {
     isHandling.set(true);
     try {
       if (!isClosed) {
@@ -133,19 +133,29 @@ final class HandlerRunner {
 
   /** Skips the message if its connection closed while earlier messages were being handled. */
   private void handleIfWanted(Message message) {
-    if (isWanted(message)) {
-      handle(message);
+    try {
+      if (isWanted(message)) {
+        handle(message);
+      }
+    } catch (RuntimeException | Error e) { // as in handle(), but the next messages are not at fault
+      message.requeue();
     }
   }
 
   private boolean isWanted(Message message) {
-    return !isClosed && !message.isConnectionLost() && !deadLetterIfExhausted(message);
+    return !isClosed
+        && message.outcome() == Message.Outcome.NONE
+        && !message.isConnectionLost()
+        && !deadLetterIfExhausted(message);
   }
 
-  /** Dead-letters messages that used up their attempts by timing out. */
+  /**
+   * Dead-letters messages that used up their attempts by timing out. Attempt 2 proves no failure,
+   * because a postponed message has it too.
+   */
   private boolean deadLetterIfExhausted(Message message) {
     int attemptsMax = settings.value(MAX_ATTEMPTS);
-    if (attemptsMax == 0 || message.attempts() <= attemptsMax) {
+    if (attemptsMax == 0 || message.attempts() <= Math.max(2, attemptsMax)) {
       return false;
     }
     deadLetter(message, "not finished in " + attemptsMax + " deliveries", true);
@@ -215,7 +225,7 @@ final class HandlerRunner {
         messages.get(0).failed(e);
       } else {
         hasFailedBatch = true;
-        messages.forEach(Message::requeue);
+        messages.forEach(Message::postponeWithBackoff); // the bad one fails again, alone
       }
       return;
     }

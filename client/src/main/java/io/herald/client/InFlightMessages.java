@@ -1,5 +1,6 @@
 package io.herald.client;
 
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -31,6 +32,14 @@ final class InFlightMessages {
   /** The message that has gone untouched the longest; null if there is none. */
   Message oldest() {
     return oldest;
+  }
+
+  List<Message> all() {
+    List<Message> all = new ArrayList<>(size);
+    for (Message each = oldest; each != null; each = each.newer) {
+      all.add(each);
+    }
+    return all;
   }
 
   /** Adds the messages that are not in flight yet, and removes the others from {@code arrived}. */

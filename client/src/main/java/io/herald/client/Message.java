@@ -16,8 +16,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A delivered message, which stays in flight until it is finished, requeued or dead-lettered. Any
- * thread may do this; only the first call takes effect.
+ * A delivered message, which stays in flight until it is finished, requeued, postponed or
+ * dead-lettered. Any thread may do this; only the first call takes effect.
  *
  * <pre>
  *   0        8         10             26
@@ -35,7 +35,9 @@ public final class Message {
     FINISHED,
     REQUEUED,
     /** The message was dead-lettered. */
-    DEAD_LETTERED
+    DEAD_LETTERED,
+    /** The message was given back without a failure. */
+    POSTPONED
   }
 
   /** The connection on which the message is in flight. */
@@ -57,6 +59,8 @@ public final class Message {
     boolean finish(Message message);
 
     boolean requeue(Message message, Duration delay, boolean backsOff);
+
+    boolean postpone(Message message, Duration delay, boolean backsOff);
 
     void deadLetter(Message message, String reason, boolean backsOff);
 
@@ -110,7 +114,7 @@ public final class Message {
    * Creates a message without a broker, for testing handlers. {@link #outcome} reports what the
    * handler did with it.
    *
-   * @param attempts the delivery count; 1 for the first delivery
+   * @param attempts see {@link #attempts}; 1 for the first delivery
    */
   public static Message of(Publication publication, int attempts) {
     return new Message(publication, attempts);
@@ -163,6 +167,11 @@ public final class Message {
     @Override
     public boolean requeue(Message message, Duration delay, boolean backsOff) {
       return outcome(message, Outcome.REQUEUED);
+    }
+
+    @Override
+    public boolean postpone(Message message, Duration delay, boolean backsOff) {
+      return outcome(message, Outcome.POSTPONED);
     }
 
     @Override
@@ -223,7 +232,10 @@ public final class Message {
     return new String(body, UTF_8);
   }
 
-  /** The number of deliveries on this channel, including this one: 1 to 65535. */
+  /**
+   * One more than the message's failures on this channel, and at least 2 for a redelivery: 1 to
+   * 65535. Several deliveries can have the same number. nsqd counts every delivery instead.
+   */
   public int attempts() {
     return attempts;
   }
@@ -302,9 +314,28 @@ public final class Message {
     return session.requeue(this, delay, true);
   }
 
-  /** Requeues the message with this delay. Does not count as a failure. */
+  /**
+   * Gives the message back without failing it, for example because of a quota. It is redelivered
+   * after the delay, uses no attempt, and does not count for the consumer's backoff. A negative
+   * delay counts as zero. nsqd and Herald 1.1 count an attempt, as for any requeue.
+   *
+   * @return false in the same cases as {@link #finish}
+   */
+  public boolean postpone(Duration delay) {
+    return session.postpone(this, delay, false);
+  }
+
+  /**
+   * Requeues the message with this delay. That uses an attempt, unlike {@link #postpone}, but does
+   * not count for the consumer's backoff.
+   */
   public boolean requeueWithoutBackoff(Duration delay) {
     return session.requeue(this, delay, false);
+  }
+
+  /** For a failure of the consumer that is not known to be about this message. */
+  void postponeWithBackoff() {
+    session.postpone(this, session.delayAfter(attempts), true);
   }
 
   /**

@@ -48,7 +48,7 @@ public final class MessagePublisher implements Flow.Publisher<Message> {
           wait();
         }
         if (isCancelled) {
-          message.requeueWithoutBackoff(Duration.ZERO);
+          message.postpone(Duration.ZERO);
           return;
         }
         wanted--;
@@ -71,7 +71,7 @@ public final class MessagePublisher implements Flow.Publisher<Message> {
 
     /**
      * Cancels the subscription. The subscriber can still acknowledge its outstanding messages
-     * within {@code close_timeout}.
+     * within {@code close_timeout}. Those that it has not received are postponed.
      */
     @Override
     public void cancel() {

@@ -10,18 +10,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
+import java.io.BufferedReader;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.OutputStream;
+import java.io.InputStreamReader;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 /** Tests the behavior of producers and consumers during and after close. */
@@ -71,12 +74,15 @@ class ClosingTest {
     assertThat(producer.stats().failed()).isEqualTo(1);
   }
 
+  /** The broker does not support {@code postpone}, so the consumer must send no option. */
   @Test
-  void aClosedConsumerHandlesNoFurtherMessage() throws Exception {
+  void aClosedConsumerHandlesNoFurtherMessageAndGivesAllBack() throws Exception {
+    CompletableFuture<List<String>> commands;
     AtomicInteger handled = new AtomicInteger();
     CompletableFuture<Thread> handler = new CompletableFuture<>();
     try (ServerSocket broker = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      new Thread(() -> deliver(broker, 3)).start();
+      commands =
+          CompletableFuture.supplyAsync(() -> deliver(broker, 3), task -> new Thread(task).start());
       Consumer consumer =
           Consumer.of("t", "c")
               .brokers("127.0.0.1:" + broker.getLocalPort())
@@ -95,24 +101,39 @@ class ClosingTest {
       assertThat(busy.isAlive()).isFalse();
     }
     assertThat(handled).hasValue(1);
+    assertThat(commands.get(Await.limitMillis(), TimeUnit.MILLISECONDS))
+        .isEqualTo(IntStream.range(0, 4).mapToObj("REQ %016x 0"::formatted).toList());
   }
 
   /**
-   * A fake broker that responds to IDENTIFY and SUB, delivers messages, and waits for the client to
-   * disconnect.
+   * A fake broker that responds to IDENTIFY and SUB, and delivers messages. One more crosses the
+   * client's CLS. Returns the commands that follow CLS.
    */
-  private static void deliver(ServerSocket broker, int messages) {
+  private static List<String> deliver(ServerSocket broker, int messages) {
     try (Socket client = broker.accept()) {
       DataOutputStream out = new DataOutputStream(client.getOutputStream());
       send(out, FRAME_RESPONSE, "{}");
       send(out, FRAME_RESPONSE, "OK");
       for (int i = 0; i < messages; i++) {
-        send(out, FRAME_MESSAGE, "\0".repeat(9) + '\1' + "%016xbody".formatted(i));
+        send(out, FRAME_MESSAGE, message(i));
       }
-      client.getInputStream().transferTo(OutputStream.nullOutputStream());
+      var in = new BufferedReader(new InputStreamReader(client.getInputStream(), US_ASCII));
+      while (!in.readLine().equals("CLS")) {}
+      List<String> commands = new ArrayList<>();
+      for (int i = 0; i < messages; i++) {
+        commands.add(in.readLine());
+      }
+      send(out, FRAME_MESSAGE, message(messages));
+      send(out, FRAME_RESPONSE, "CLOSE_WAIT");
+      in.lines().forEach(commands::add);
+      return commands;
     } catch (IOException e) {
       throw new IllegalStateException(e);
     }
+  }
+
+  private static String message(int id) {
+    return "\0".repeat(9) + '\1' + "%016xbody".formatted(id);
   }
 
   private static void send(DataOutputStream out, int type, String text) throws IOException {

@@ -54,20 +54,20 @@ final class TailCommand extends Tool {
     return 0;
   }
 
-  /** Prints messages; those beyond the limit are requeued immediately. */
+  /** Prints messages; those beyond the limit are postponed. */
   private synchronized void print(List<Message> messages) {
     try {
       for (Message message : messages) {
         long number = shown.merge(message.topic(), 1L, Long::sum);
         if (signals.isStopRequested() || (count > 0 && number > count)) {
-          message.requeueWithoutBackoff(Duration.ZERO);
+          message.postpone(Duration.ZERO);
         } else {
           output.print(message.topic(), message.body());
         }
       }
       output.flush();
     } catch (IOException e) { // for example, when piped into "head"
-      messages.forEach(message -> message.requeueWithoutBackoff(Duration.ZERO));
+      messages.forEach(message -> message.postpone(Duration.ZERO));
       signals.requestStop();
     }
     if (count > 0 && shown.getOrDefault(messages.get(0).topic(), 0L) >= count) {

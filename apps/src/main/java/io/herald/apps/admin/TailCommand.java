@@ -203,11 +203,11 @@ public final class TailCommand implements Callable<Integer> {
     }
   }
 
-  /** Prints messages; those beyond the limit, or that cannot be written, are requeued. */
+  /** Prints messages; those beyond the limit, or that cannot be written, are postponed. */
   private synchronized void handle(List<Message> messages) {
     for (Message message : messages) {
       if (signals.isStopRequested()) {
-        message.requeueWithoutBackoff(Duration.ZERO);
+        message.postpone(Duration.ZERO);
       } else {
         String key = message.partitionKey();
         print(message.id(), message.publishedAt(), key, message.headers(), message.body());
@@ -215,7 +215,7 @@ public final class TailCommand implements Callable<Integer> {
     }
     flush();
     if (out.checkError()) {
-      messages.forEach(message -> message.requeueWithoutBackoff(Duration.ZERO));
+      messages.forEach(message -> message.postpone(Duration.ZERO));
     }
   }
 

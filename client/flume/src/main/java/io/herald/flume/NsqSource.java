@@ -102,7 +102,7 @@ public final class NsqSource extends AbstractEventDrivenSource implements BatchS
       if (isPut(batch)) {
         batch.forEach(Message::finish);
       } else {
-        batch.forEach(message -> message.requeueWithoutBackoff(Duration.ZERO));
+        batch.forEach(message -> message.postpone(Duration.ZERO));
       }
     }
   }

@@ -13,7 +13,8 @@ import java.util.Map;
  * @param id unique per message and stable across redeliveries, so that an output can deduplicate;
  *     for broker messages, the 16-digit NSQ ID and the publish time
  * @param timestampNanos when it was published or written, in nanoseconds since the epoch
- * @param attempts the number of deliveries, including this one
+ * @param attempts 1 for the first delivery; for a redelivery, one more than its failures and at
+ *     least 2
  * @param key the partition key, which orders the items that share it; empty = none
  * @param headers key-value pairs that accompany the body
  * @param body the payload

@@ -353,9 +353,9 @@ final class OutputWriter {
     if (isClosing) {
       blocked.release(target, item -> abandon(item, target + " is unavailable"));
     } else if (isStopping) {
-      blocked.release(target, this::giveBack);
+      blocked.release(target, this::postpone);
     } else if (retries >= PLAIN_RETRIES) { // they would fill the buffer that their topic shares
-      blocked.releaseShared(target, item -> item.key().isEmpty() && giveBack(item, BACKOFF.max()));
+      blocked.releaseShared(target, item -> item.key().isEmpty() && postpone(item, BACKOFF.max()));
     }
     List<Item> batch = blocked.beginRetry(target, output.batchMax(), BATCH_BYTES);
     if (batch.isEmpty()) {
@@ -385,7 +385,7 @@ final class OutputWriter {
     for (Failure each : either) {
       if (isOutOfTime(each)) {
         abandon(each.item(), each.reason());
-      } else if (!giveBack(each.item())) {
+      } else if (!requeue(each.item())) {
         toRetry.add(each.item());
       }
     }
@@ -451,7 +451,7 @@ final class OutputWriter {
 
   /** Returns the item to the input, or else lets the input save it and fails the pipe. */
   private boolean abandon(Item item, String reason) {
-    if (!giveBack(item)) {
+    if (!postpone(item)) {
       suspects.forget(item);
       onAbandon.accept(
           new IOException("%s did not accept all messages: %s".formatted(output, reason)));
@@ -462,18 +462,24 @@ final class OutputWriter {
 
   /** The items that remain after a stopping pipe has returned what its input takes back. */
   private List<Item> kept(List<Item> items) {
-    return isStopping ? items.stream().filter(item -> !giveBack(item)).toList() : items;
+    return isStopping ? items.stream().filter(item -> !postpone(item)).toList() : items;
   }
 
-  private boolean giveBack(Item item) {
-    return giveBack(item, Duration.ZERO);
+  private boolean postpone(Item item) {
+    return postpone(item, BACKOFF.min());
   }
 
-  /** Returns whether the input will offer the item again. */
-  private boolean giveBack(Item item, Duration delayMin) {
-    // Jitter would scatter and reorder the items of a batch.
-    Duration delay = REDELIVERY.exactDelay(item.attempts() - 1L);
-    boolean isTaken = item.receipt().retry(Collections.max(List.of(delay, delayMin)));
+  private boolean postpone(Item item, Duration delay) {
+    return countIfTaken(item, item.receipt().postpone(delay));
+  }
+
+  /** Uses one of the item's attempts. Jitter would scatter and reorder the items of a batch. */
+  private boolean requeue(Item item) {
+    return countIfTaken(item, item.receipt().retry(REDELIVERY.exactDelay(item.attempts() - 1L)));
+  }
+
+  /** Returns {@code isTaken}: whether the input will offer the item again. */
+  private boolean countIfTaken(Item item, boolean isTaken) {
     if (isTaken) {
       suspects.forget(item);
       givenBack.increment();

@@ -198,7 +198,7 @@ public final class Pipe implements AutoCloseable {
     if (wait <= 0 || items.isEmpty()) {
       batches.add(items);
     } else if (writer.isStopping()) { // return items to the input; write the rest immediately
-      batches.add(items.stream().filter(item -> !item.receipt().retry(Duration.ZERO)).toList());
+      batches.add(items.stream().filter(item -> !item.receipt().postpone(Duration.ZERO)).toList());
     } else {
       LockSupport.parkNanos(wait);
       return;

@@ -28,13 +28,18 @@ public interface Receipt {
   default void stored() {}
 
   /**
-   * The output failed to store the item, but may succeed later.
+   * The pipe gives the item back for a reason that is not its fault, such as a stop or an outage.
    *
    * @param delay time until the next attempt
    * @return false if the input cannot offer it again, in which case the pipe retries it
    */
-  default boolean retry(Duration delay) {
+  default boolean postpone(Duration delay) {
     return false;
+  }
+
+  /** Like {@link #postpone}, but the item may have caused the failure, and uses an attempt. */
+  default boolean retry(Duration delay) {
+    return postpone(delay);
   }
 
   /**

@@ -898,7 +898,7 @@ final class FollowedFile {
      * next run.
      */
     @Override
-    public boolean retry(Duration delay) {
+    public boolean postpone(Duration delay) {
       if (!target.savesPositions() || !target.window().isClosed()) {
         return false;
       }

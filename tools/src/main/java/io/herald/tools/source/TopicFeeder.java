@@ -53,7 +53,7 @@ final class TopicFeeder implements BatchHandler {
     try {
       window.awaitRoom();
     } catch (InterruptedException closed) {
-      return; // the broker redelivers them
+      return; // the consumer has postponed them
     }
     Consumer source = consumer.join();
     int connections = Math.max(1, source.stats().connections());
@@ -151,18 +151,25 @@ final class TopicFeeder implements BatchHandler {
     }
 
     @Override
+    public boolean postpone(Duration delay) {
+      giveBack(message -> message.postpone(delay));
+      return true;
+    }
+
+    @Override
     public boolean retry(Duration delay) {
-      window.release(size);
-      shared.deliveries().giveBack(delivery, message -> message.requeueWithoutBackoff(delay));
+      giveBack(message -> message.requeue(delay));
       return true;
     }
 
     @Override
     public void rejected(String reason) {
+      giveBack(message -> shared.deadLetter().accept(message, reason));
+    }
+
+    private void giveBack(java.util.function.Consumer<Message> outcome) {
       window.release(size);
-      shared
-          .deliveries()
-          .giveBack(delivery, message -> shared.deadLetter().accept(message, reason));
+      shared.deliveries().giveBack(delivery, outcome);
     }
   }
 }

@@ -1,6 +1,7 @@
 package io.herald.tools.source;
 
 import static io.herald.client.ClientSettings.LOOKUPD_POLL_TIMEOUT;
+import static io.herald.client.ClientSettings.MAX_BACKOFF_DURATION;
 import static io.herald.client.ClientSettings.MAX_BUFFERED_BYTES;
 import static io.herald.client.ClientSettings.MAX_IN_FLIGHT;
 import static io.herald.client.ClientSettings.USER_AGENT;
@@ -197,6 +198,7 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
     ClientSettings defaults =
         ClientSettings.DEFAULTS
             .with(MAX_IN_FLIGHT, maxInFlight)
+            .with(MAX_BACKOFF_DURATION, Duration.ZERO) // the pipe has its own backoff
             .with(LOOKUPD_POLL_TIMEOUT, lookupTimeout)
             .with(USER_AGENT, userAgent);
     if (isPipe()) {

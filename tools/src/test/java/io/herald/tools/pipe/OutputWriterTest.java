@@ -80,7 +80,7 @@ class OutputWriterTest {
           }
 
           @Override
-          public boolean retry(Duration delay) {
+          public boolean postpone(Duration delay) {
             return takesBack && givenBack.add(id);
           }
 
@@ -126,13 +126,13 @@ class OutputWriterTest {
   /** They would otherwise use up the topic's {@code max-in-flight}. */
   @Test
   @Tag("long")
-  void blockedItemsAreRequeuedOnlyIfTheyShareATopicWithOthersAndHaveNoKey() {
+  void blockedItemsArePostponedOnlyIfTheyShareATopicWithOthersAndHaveNoKey() {
     takesBack = true;
     start(this::blockingA);
     await(writer.write(List.of(item("a1").withKey("k"), item("a2").withTopic("alone"))));
     write("a3", "b1");
 
-    Await.until("one is requeued", () -> !givenBack.isEmpty());
+    Await.until("one is postponed", () -> !givenBack.isEmpty());
     isDown = false;
     await(writer.drain());
 

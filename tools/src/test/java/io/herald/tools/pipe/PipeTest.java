@@ -126,7 +126,7 @@ class PipeTest {
     Receipt receipt =
         new Receipt() {
           @Override
-          public boolean retry(Duration delay) {
+          public boolean postpone(Duration delay) {
             givenBack.incrementAndGet();
             return true;
           }
@@ -210,14 +210,14 @@ class PipeTest {
     }
   }
 
-  /** A requeue would count toward the channel's max-attempts. */
+  /** Other messages would overtake one that is given back. */
   @Test
   void anItemThatTheDestinationDeniesIsKept() throws Exception {
     AtomicInteger givenBack = new AtomicInteger();
     Receipt receipt =
         new Receipt() {
           @Override
-          public boolean retry(Duration delay) {
+          public boolean postpone(Duration delay) {
             givenBack.incrementAndGet();
             return true;
           }
