@@ -429,7 +429,10 @@ final class ModelLeader {
       Optional<LogPosition> previous = log.position(next - 1);
       try {
         isReading = true;
-        List<Entry> entries = isHeartbeat ? List.of() : log.read(next, entriesPerRequest);
+        List<Entry> entries =
+            isHeartbeat
+                ? List.of()
+                : log.read(next, Math.min(entriesPerRequest, log.share().segmentEntries()));
         isReading = false;
         send(request(previous, entries));
       } catch (IOException unreadable) { // Ratis starts again, as with a new member

@@ -12,6 +12,7 @@ import io.herald.common.file.FileSupport;
 import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.LogShare;
 import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.RaftListener;
 import io.herald.persistence.replicated.raft.RaftLog;
@@ -140,6 +141,7 @@ final class ModelLog implements RaftLog {
   private final ModelNode node;
   private final RaftListener listener;
   private final Path current;
+  private final LogShare share;
   private final long segmentBytes;
   private final Executor writer;
   private final List<Entry> entries = new ArrayList<>();
@@ -159,12 +161,13 @@ final class ModelLog implements RaftLog {
   private FileChannel out; // null unless a segment is open on disk
 
   /** Formats the directory if it is new, and makes its files durable. */
-  ModelLog(ModelReplica replica, Path directory, long segmentBytes) throws IOException {
+  ModelLog(ModelReplica replica, Path directory, LogShare share) throws IOException {
     this.replica = replica;
     this.node = replica.node;
     this.listener = replica.listener;
     this.current = directory.resolve("current");
-    this.segmentBytes = segmentBytes;
+    this.share = share;
+    this.segmentBytes = share.segmentBytes();
     this.writer = node.host.pool("raft-log", 1);
     Files.createDirectories(current);
     Files.deleteIfExists(current.resolve("raft-meta.tmp"));
@@ -359,7 +362,11 @@ final class ModelLog implements RaftLog {
     if (open != null
         && (get(open.last).position().term() != entry.position().term()
             || open.bytes + (size <= segmentBytes ? size : 1) > segmentBytes
-            || entry.proposal().filter(listener::startsSegment).isPresent())) {
+            || entry
+                .proposal()
+                .filter(
+                    bytes -> listener.startsSegment(bytes) || share.startsSegment(entry.index()))
+                .isPresent())) {
       closeSegment(open);
     }
     if (openSegment() == null) {
@@ -595,6 +602,21 @@ final class ModelLog implements RaftLog {
   @Override
   public LongStream segmentEnds(long index) throws IOException {
     return files.segmentEnds(index);
+  }
+
+  @Override
+  public LogShare share() {
+    return share;
+  }
+
+  @Override
+  public long cachedBytes() throws IOException {
+    return files.newestBytes();
+  }
+
+  @Override
+  public void deleteBefore(long index) throws IOException {
+    files.deleteBefore(index);
   }
 
   @Override

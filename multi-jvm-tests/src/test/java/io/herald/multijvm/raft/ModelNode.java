@@ -126,7 +126,7 @@ final class ModelNode implements RaftNode, PeerCalls {
     var replica = new ModelReplica(this, group, listeners.apply(group), founders);
     replicas.put(group, replica);
     try {
-      replica.open(RaftBudget.segmentBytes(share, host.heapBytes(), settings.keptLogBytes()));
+      replica.open(RaftBudget.logShare(share, host.heapBytes(), settings.keptLogBytes()));
     } catch (IOException e) {
       replicas.remove(group, replica);
       replica.release();

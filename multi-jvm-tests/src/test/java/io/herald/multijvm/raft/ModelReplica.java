@@ -12,6 +12,7 @@ import io.herald.multijvm.simulation.Simulation.Host;
 import io.herald.persistence.journal.FileTask;
 import io.herald.persistence.replicated.membership.RaftMember;
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.LogShare;
 import io.herald.persistence.replicated.raft.RaftGroup;
 import io.herald.persistence.replicated.raft.RaftListener;
 import io.herald.persistence.replicated.raft.RaftLog;
@@ -129,8 +130,8 @@ final class ModelReplica implements RaftGroup {
     this.applier = host.pool("raft-apply", 1);
   }
 
-  void open(long segmentBytes) throws IOException {
-    log = new ModelLog(this, directory, segmentBytes);
+  void open(LogShare share) throws IOException {
+    log = new ModelLog(this, directory, share);
     log.storedConfiguration().ifPresent(this::configure);
     listener.diskTimer().run("fsync of", directory, log.files::makeDurable);
     log.files.begin(RaftPeers.peers(listener.founders()));

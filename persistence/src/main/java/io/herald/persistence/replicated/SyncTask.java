@@ -75,6 +75,7 @@ final class SyncTask {
 
   void checkDisks() {
     reporter.measureDisk();
+    disk.limitEntries();
     disk.purgeUnreadableLogs();
     disk.repair();
     if (disk.isPeerLowOnSpace()) {

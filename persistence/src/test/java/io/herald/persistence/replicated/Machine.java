@@ -56,6 +56,7 @@ final class Machine implements AutoCloseable, Leadership.Listener {
   static final class Options {
     int changeBytesMax = 1 << 20;
     long logBytes = LOG_BYTES;
+    long heapBytes = Runtime.getRuntime().maxMemory();
     Duration cooldown = Duration.ZERO;
     boolean rejoins;
     boolean mayJoin = true;
@@ -86,7 +87,8 @@ final class Machine implements AutoCloseable, Leadership.Listener {
                 options.changeBytesMax,
                 options.logBytes,
                 100 << 20,
-                Optional.empty()));
+                Optional.empty()),
+            options.heapBytes);
     EmbeddedStore opened = machine.store();
     machine.disk.stallWhile(options.stalls);
     try {
@@ -104,12 +106,12 @@ final class Machine implements AutoCloseable, Leadership.Listener {
 
   /** A standalone machine. */
   static Machine alone(Path directory) throws IOException {
-    return new Machine(directory, null);
+    return new Machine(directory, null, 0);
   }
 
-  private Machine(Path directory, ReplicaSettings settings) throws IOException {
+  private Machine(Path directory, ReplicaSettings settings, long heapBytes) throws IOException {
     this.data = DataDirectory.open(directory);
-    this.raft = settings == null ? null : new RatisNode(settings);
+    this.raft = settings == null ? null : new RatisNode(settings, heapBytes);
     this.replicas = settings == null ? null : new ReplicationService(settings, raft);
     system =
         ActorSystem.create(

@@ -349,6 +349,17 @@ public final class DiskMonitor implements PeerDisks {
     syncError = error;
   }
 
+  /** Keeps the Raft logs within their shares of the heap. */
+  public void limitEntries() {
+    for (ReplicaStateMachine machine : loaded()) {
+      try {
+        machine.purger().limitEntries();
+      } catch (IOException | RuntimeException e) { // makeDurable reports a lasting failure
+        LOG.debug("Cannot shorten a Raft log yet", e);
+      }
+    }
+  }
+
   /** Purges the Raft logs that a leader on this node has found unreadable. */
   public void purgeUnreadableLogs() {
     for (ReplicaStateMachine machine : loaded()) {
@@ -385,12 +396,12 @@ public final class DiskMonitor implements PeerDisks {
   }
 
   /** Returns the disk error that has prevented the repair; empty if there is none. */
-  private static Optional<String> repair(LocalReplica group) {
+  private Optional<String> repair(LocalReplica group) {
     Optional<ReplicaStateMachine> machine = group.machine().filter(own -> own.replica().isLoaded());
     try {
       boolean isKnown = !group.members().isEmpty(); // an unknown member could have a better replica
       if (isKnown && machine.isPresent()) {
-        machine.get().repair().run(group.others());
+        machine.get().repair().run(group.others(), this::limitEntries);
       }
       return Optional.empty();
     } catch (IOException | RuntimeException e) {

@@ -21,10 +21,8 @@ public final class RaftBudget {
   private static final int FULL_SHARES = 4;
   private static final double SMALL_SHARE = 0.25;
 
-  /** A Raft log segment is at most the heap size divided by this. A replica caches two segments. */
-  private static final int SEGMENTS_PER_HEAP = 64;
-
-  private static final long SEGMENT_BYTES_MAX = 32L << 20;
+  /** A full share is the heap size divided by this. */
+  private static final int SHARES_PER_HEAP = 32;
 
   /** The heap size divided by this limits the total size of all catch-up responses in progress. */
   private static final int HEAP_PER_PAGES = 16;
@@ -63,23 +61,14 @@ public final class RaftBudget {
     return others < FULL_SHARES ? 1 : SMALL_SHARE;
   }
 
-  /** The size of a segment, which is the unit in which a Raft log is cached and purged. */
-  public static long segmentBytes(double share, long heapBytes, long keptLogBytes) {
-    long full = Math.min(keptLogBytes, heapBytes / SEGMENTS_PER_HEAP);
-    return Math.min(SEGMENT_BYTES_MAX, (long) (share * full));
-  }
-
-  /**
-   * The limit on the bytes of Raft entries that are queued for the disk. The queue needs no extra
-   * heap, because the cached log segments contain the same entries.
-   */
-  public static long queueBytes(double share, long heapBytes) {
-    return (long) (share * 2 * heapBytes / SEGMENTS_PER_HEAP);
+  /** The limits of a log with a share from 0.25 to 1 of a heap. */
+  public static LogShare logShare(double share, long heapBytes, long keptLogBytes) {
+    return LogShare.of((long) (share * heapBytes / SHARES_PER_HEAP), (long) (share * keptLogBytes));
   }
 
   /** How many decompressed bytes may wait for the store before a replica stops applying entries. */
   public static long expandedBytesMax(long heapBytes) {
-    return (long) (SMALL_SHARE * queueBytes(1, heapBytes));
+    return (long) (SMALL_SHARE * heapBytes / SHARES_PER_HEAP);
   }
 
   /** The most bytes that a replica may send or request in one response of a catch-up. */

@@ -6,7 +6,8 @@ import java.util.stream.LongStream;
 
 /**
  * The log of a running replica. Thread-safe. The methods that declare an IOException may block
- * while the disk is stalled, and fail unless the replica is running.
+ * while the disk is stalled. Except for those that use only files, they fail unless the replica is
+ * running.
  */
 public interface RaftLog {
   /** The index of the first entry that has not been purged; −1 if the log is empty. */
@@ -30,6 +31,18 @@ public interface RaftLog {
 
   /** The last index of each closed segment that has entries up to an index, in order. */
   LongStream segmentEnds(long index) throws IOException;
+
+  /** The heap that this log may use until the replica restarts. */
+  LogShare share();
+
+  /** The size of the newest two segment files, whose entries are in the heap. */
+  long cachedBytes() throws IOException;
+
+  /**
+   * Deletes the files that have only entries below an index, oldest first. Raft must not have read
+   * these entries yet, or must have purged them.
+   */
+  void deleteBefore(long index) throws IOException;
 
   /**
    * The index of the last entry of the last successful fsync, even after the replica has failed.

@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.ratis;
 
 import io.herald.persistence.replicated.membership.RaftMember;
+import io.herald.persistence.replicated.raft.LogShare;
 import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.PeerCalls;
 import io.herald.persistence.replicated.raft.RaftBudget;
@@ -72,6 +73,7 @@ public final class RatisNode implements RaftNode {
   private final ReplicaSettings settings;
   private final RaftConnections connections;
   private final RaftBudget budget;
+  private final long heapBytes;
   private final Map<UUID, RatisStateMachine> machines = new ConcurrentHashMap<>();
   private volatile RaftTransport transport; // null until start() is called
   private volatile RaftServer server; // likewise
@@ -79,10 +81,16 @@ public final class RatisNode implements RaftNode {
 
   /** Creates a node that accepts no calls until {@link #start}. */
   public RatisNode(ReplicaSettings settings) {
+    this(settings, Runtime.getRuntime().maxMemory());
+  }
+
+  /** Creates a node whose logs get their shares of a heap of this size. */
+  public RatisNode(ReplicaSettings settings, long heapBytes) {
     var tick = Duration.ofMillis(settings.usualSilenceMillis() / TICKS_PER_FAILURE);
     this.settings = settings;
     this.connections = new RaftConnections(settings.self(), settings.tls(), tick);
     this.budget = new RaftBudget(settings);
+    this.heapBytes = heapBytes;
   }
 
   @Override
@@ -103,17 +111,19 @@ public final class RatisNode implements RaftNode {
       PeerCalls.Service service)
       throws IOException {
     transport = new RaftTransport(settings.listen(), connections, service);
+    LogShare atStart = logShare(RaftBudget.shareAtStart(budget.replicas().size()));
     server =
         RaftServer.newBuilder()
             .setServerId(RaftPeers.id(self))
-            .setProperties(properties(entryBytesMax))
+            .setProperties(properties(entryBytesMax, atStart))
             .setParameters(transport.parameters())
             .setThreadGroup(THREADS)
             .setOption(RaftStorage.StartupOption.RECOVER)
             .setStateMachineRegistry(
                 id -> {
-                  assignShare(id);
-                  var machine = new RatisStateMachine(id, listeners.apply(id.getUuid()), transport);
+                  LogShare share = hasResumed ? assignShare(id) : atStart;
+                  var machine =
+                      new RatisStateMachine(id, listeners.apply(id.getUuid()), transport, share);
                   machines.put(id.getUuid(), machine);
                   return machine;
                 })
@@ -223,7 +233,7 @@ public final class RatisNode implements RaftNode {
   }
 
   /** Builds the Ratis configuration for changes of up to {@code largestBytes} each. */
-  private RaftProperties properties(int largestBytes) {
+  private RaftProperties properties(int largestBytes, LogShare share) {
     var properties = new RaftProperties();
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().toFile()));
@@ -246,7 +256,7 @@ public final class RatisNode implements RaftNode {
     int buffer = ReplicaSettings.bufferBytes(largestBytes);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
-    limitMemory(properties, RaftBudget.shareAtStart(budget.replicas().size()));
+    limitMemory(properties, share);
     // Ratis then waits for RaftFiles.flush after its fsync instead of before it.
     RaftServerConfigKeys.Log.StateMachineData.setSync(properties, false);
     RaftServerConfigKeys.Log.setPurgeGap(properties, 1);
@@ -264,26 +274,31 @@ public final class RatisNode implements RaftNode {
    * because Ratis first requests a replica's state machine, which calls this method, and then reads
    * them.
    */
-  private void assignShare(RaftGroupId id) {
-    if (hasResumed) {
-      List<String> all = budget.replicas();
-      int others = all.size() - (all.contains(id.getUuid().toString()) ? 1 : 0);
-      limitMemory(server.getProperties(), RaftBudget.shareBeside(others));
-    }
+  private LogShare assignShare(RaftGroupId id) {
+    List<String> all = budget.replicas();
+    int others = all.size() - (all.contains(id.getUuid().toString()) ? 1 : 0);
+    LogShare share = logShare(RaftBudget.shareBeside(others));
+    limitMemory(server.getProperties(), share);
+    return share;
+  }
+
+  private LogShare logShare(double share) {
+    return RaftBudget.logShare(share, heapBytes, settings.keptLogBytes());
   }
 
   /** Lowers the Ratis defaults, which cache 200 MB per group and queue 64 MB for the disk. */
-  private void limitMemory(RaftProperties properties, double share) {
-    long heap = Runtime.getRuntime().maxMemory();
-    long segment = RaftBudget.segmentBytes(share, heap, settings.keptLogBytes());
+  private static void limitMemory(RaftProperties properties, LogShare share) {
+    long segment = share.segmentBytes();
     long entry = RaftServerConfigKeys.Log.Appender.bufferByteLimit(properties).getSize();
     RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf(segment));
     RaftServerConfigKeys.Log.setPreallocatedSize(
         properties, SizeInBytes.valueOf(Math.min(segment / 8, PREALLOCATED_BYTES_MAX)));
     RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 1); // besides the open one
     RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf(2 * segment));
+    RaftServerConfigKeys.Log.Appender.setBufferElementLimit(properties, share.segmentEntries());
+    // The queue needs no extra heap, because the cached segments contain the same entries.
     RaftServerConfigKeys.Log.setQueueByteLimit(
-        properties, SizeInBytes.valueOf(Math.max(RaftBudget.queueBytes(share, heap), entry)));
+        properties, SizeInBytes.valueOf(Math.max(share.heapBytes(), entry)));
   }
 
   private static TimeDuration millis(long count) {

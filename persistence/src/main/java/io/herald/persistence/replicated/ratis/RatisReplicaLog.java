@@ -1,6 +1,7 @@
 package io.herald.persistence.replicated.ratis;
 
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.LogShare;
 import io.herald.persistence.replicated.raft.NotRunningException;
 import io.herald.persistence.replicated.raft.RaftLog;
 import io.herald.persistence.replicated.ratis.transport.RaftPeers;
@@ -15,7 +16,7 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
 
 /** The log of a Ratis replica, with the files that Herald keeps beside it. */
-record RatisReplicaLog(Division division, RaftFiles files) implements RaftLog {
+record RatisReplicaLog(Division division, RaftFiles files, LogShare share) implements RaftLog {
   /** Fails after the replica has been removed from the server. */
   private org.apache.ratis.server.raftlog.RaftLog log() throws IOException {
     Division current;
@@ -69,6 +70,16 @@ record RatisReplicaLog(Division division, RaftFiles files) implements RaftLog {
   @Override
   public LongStream segmentEnds(long index) throws IOException {
     return files.segmentEnds(index);
+  }
+
+  @Override
+  public long cachedBytes() throws IOException {
+    return files.newestBytes();
+  }
+
+  @Override
+  public void deleteBefore(long index) throws IOException {
+    files.deleteBefore(index);
   }
 
   @Override

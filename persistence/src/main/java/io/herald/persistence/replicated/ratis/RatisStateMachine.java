@@ -2,6 +2,7 @@ package io.herald.persistence.replicated.ratis;
 
 import io.herald.common.file.FileSupport;
 import io.herald.persistence.replicated.raft.LogPosition;
+import io.herald.persistence.replicated.raft.LogShare;
 import io.herald.persistence.replicated.raft.RaftListener;
 import io.herald.persistence.replicated.raft.RequestFilter;
 import io.herald.persistence.replicated.ratis.transport.FilterOwner;
@@ -11,6 +12,7 @@ import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
 import io.herald.persistence.replicated.ratis.workarounds.RatisInternals;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.concurrent.CompletableFuture;
@@ -36,15 +38,18 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
   private final RaftGroupId id;
   private final RaftListener listener;
   private final RaftTransport transport;
+  private final LogShare share;
   private volatile RaftServer.Division division; // null until Ratis calls initialize()
   private volatile RaftFiles files; // likewise
   private volatile RequestFilter filter = RequestFilter.NONE;
   private Path directory;
 
-  RatisStateMachine(RaftGroupId id, RaftListener listener, RaftTransport transport) {
+  RatisStateMachine(
+      RaftGroupId id, RaftListener listener, RaftTransport transport, LogShare share) {
     this.id = id;
     this.listener = listener;
     this.transport = transport;
+    this.share = share;
   }
 
   @Override
@@ -58,7 +63,8 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
             directory, FileSupport::syncDirectory, listener.diskTimer(), listener.fsyncing());
     listener.diskTimer().run("fsync of", directory, files::makeDurable);
     files.begin(RaftPeers.peers(listener.founders()));
-    listener.onOpen(new RatisGroup(division, new RatisReplicaLog(division, files), transport));
+    listener.onOpen(
+        new RatisGroup(division, new RatisReplicaLog(division, files, share), transport));
     filter = listener.filter();
     getLifeCycle().startAndTransition(this::continueAfterDurable, IOException.class);
   }
@@ -86,7 +92,8 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
   /** Called on the leader before it appends an entry. */
   @Override
   public TransactionContext preAppendTransaction(TransactionContext transaction) {
-    if (listener.startsSegment(
+    if (startsSegment(
+        division.getRaftLog().getNextIndex(),
         transaction.getClientRequest().getMessage().getContent().asReadOnlyByteBuffer())) {
       RatisInternals.rollSegment(division.getRaftLog());
     }
@@ -96,11 +103,15 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
   /** Called on a follower before it appends an entry, and before an entry is replayed. */
   @Override
   public TransactionContext startTransaction(LogEntryProto entry, RaftPeerRole role) {
-    if (listener.startsSegment(RatisLogFiles.proposal(entry))
+    if (startsSegment(entry.getIndex(), RatisLogFiles.proposal(entry))
         && entry.getIndex() == division.getRaftLog().getNextIndex()) {
       RatisInternals.rollSegment(division.getRaftLog());
     }
     return super.startTransaction(entry, role);
+  }
+
+  private boolean startsSegment(long index, ByteBuffer entry) {
+    return share.startsSegment(index) || listener.startsSegment(entry);
   }
 
   @Override

@@ -2,8 +2,9 @@ package io.herald.persistence.replicated.replica;
 
 /**
  * Exempts part of a catch-up from the rate limit: twice the bytes that its group has stored since
- * the catch-up began. The replica therefore gains on the leader at any rate limit, and finishes
- * before the leader purges the Raft log entries that it needs next. Not thread-safe.
+ * the catch-up began. The replica therefore gains on the leader at any rate limit. If the leader
+ * has purged the Raft log entries that it needs next, its next catch-up is shorter. Not
+ * thread-safe.
  */
 final class CatchUpExemption {
   private static final int INGEST_FACTOR = 2;

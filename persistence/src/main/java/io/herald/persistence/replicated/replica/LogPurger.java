@@ -13,8 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Purges the entries of a Raft log that are durable in the store, when the log is large, contains
- * deleted messages or is unreadable. The node's sync thread calls it, and its methods block.
+ * Purges the entries of a Raft log that are durable in the store, when the log is large, has too
+ * many entries, contains deleted messages or is unreadable. The node's sync thread calls it, and
+ * its methods block.
  */
 public final class LogPurger {
   private static final Logger LOG = LoggerFactory.getLogger(LogPurger.class);
@@ -61,11 +62,57 @@ public final class LogPurger {
     this.budget = budget;
   }
 
-  /** Whether the Raft log may grow. It cannot be purged while the store is damaged. Thread-safe. */
+  /**
+   * Whether the Raft log may grow. It cannot be purged beyond the checkpoint, which waits while the
+   * store is damaged or slow. Uncommitted entries do not count, because it may take another entry
+   * to commit them. Thread-safe, and does not block.
+   */
   boolean hasRoom() {
-    return replica.isIntact()
-        || applier.bytes() - checkpoints.bytesDurable()
-            < Math.max(LOG_BYTES_MIN, 2 * budget.keptLogBytes());
+    long fullAt = durableIndex() + replica.log().share().entriesMax(0);
+    // A repair begins only after the replay, which needs the leader's commit index.
+    return replica.state().committed() < Math.max(fullAt, replica.lastIndexAtStart())
+        && (replica.isIntact()
+            || applier.bytes() - checkpoints.bytesDurable()
+                < Math.max(LOG_BYTES_MIN, 2 * budget.keptLogBytes()));
+  }
+
+  private long durableIndex() {
+    return checkpoints.durable().orElse(LogPosition.NONE).index();
+  }
+
+  /** Shortens a log that an earlier release or a larger heap has left, before Raft reads it. */
+  void onOpen() throws IOException {
+    RaftLog log = replica.log();
+    OptionalLong end = endOfExcess(log.syncedIndex(), log.share().entriesMax(log.cachedBytes()));
+    if (end.isPresent()) {
+      log.deleteBefore(end.getAsLong() + 1);
+    }
+  }
+
+  /**
+   * Purges the entries that do not fit in the log's share of the heap, even if another replica
+   * needs them after its catch-up. Makes a checkpoint early if the next one would be too late.
+   */
+  public synchronized void limitEntries() throws IOException {
+    RaftLog log = replica.log();
+    long last = log.nextIndex() - 1;
+    if (last - log.firstIndex() < log.share().entriesMax(Long.MAX_VALUE)) {
+      return; // they fit whatever their size
+    }
+    long entriesMax = log.share().entriesMax(log.cachedBytes());
+    OptionalLong end = endOfExcess(last, entriesMax);
+    if (end.isPresent() && purgeableIndex().isPresent()) {
+      log.purge(end.getAsLong());
+    }
+    if (applier.position().index() - durableIndex() >= entriesMax / 2) {
+      checkpoints.makeDurable();
+    }
+  }
+
+  /** The end of the last segment that has an entry too many, and that recovery does not need. */
+  private OptionalLong endOfExcess(long lastIndex, long entriesMax) throws IOException {
+    long durable = durableIndex();
+    return replica.log().segmentEnds(lastIndex - entriesMax).filter(end -> end < durable).max();
   }
 
   /** Purges entries that recovery no longer needs, if the log has grown large. */

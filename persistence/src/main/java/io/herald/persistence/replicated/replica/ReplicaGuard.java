@@ -66,7 +66,7 @@ final class ReplicaGuard implements RequestFilter {
       checkAgree(request.positions(), applied);
     }
     if (request.hasEntries() && !hasRoom.getAsBoolean()) {
-      throw new IOException("the Raft log cannot grow until this replica has been repaired");
+      throw new IOException("the Raft log cannot grow until this replica has made a checkpoint");
     }
   }
 

@@ -183,11 +183,11 @@ public final class ReplicaStateMachine implements RaftListener {
   @Override
   public void onOpen(RaftGroup raft) throws IOException {
     replica.onOpen(raft);
-    repair.onOpen();
     if (!founders.isEmpty() && group.definition().inheritsData()) {
       checkpoints.inheritStore();
     }
     checkpoints.load();
+    purger.onOpen();
     group.onStarted(raft);
   }
 

@@ -28,6 +28,7 @@ public final class RunningReplica {
   private final Path directory;
   private volatile RaftGroup raft; // null until Raft has opened the replica's files
   private volatile Optional<Throwable> diskError = Optional.empty();
+  private volatile long lastIndexAtStart = -1;
   private volatile long storeBytes;
   private volatile boolean isCopying;
   private volatile boolean isClosed;
@@ -54,7 +55,13 @@ public final class RunningReplica {
   }
 
   void onOpen(RaftGroup opened) {
+    lastIndexAtStart = opened.log().syncedIndex();
     raft = opened;
+  }
+
+  /** The last entry that may have been applied before this replica started. */
+  long lastIndexAtStart() {
+    return lastIndexAtStart;
   }
 
   /** Empty until Raft has opened the replica's files, which may fail. */

@@ -25,7 +25,7 @@ import java.util.Optional;
  * @param keptLogBytes how much of the Raft log is retained for temporarily offline nodes. Each
  *     group's log is one to two times this size. While a replica copies the group's data, the log
  *     may grow as large as that data. If a node has more than four replicas, they share four times
- *     this size
+ *     this size. The heap limits the number of entries too
  * @param catchUpRate the bytes per second for catch-ups in each direction; positive
  * @param tls empty for plaintext connections
  */

@@ -17,6 +17,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
@@ -167,6 +168,29 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     return segments(directory.getParent()).stream()
         .filter(segment -> !segment.isOpen() && segment.first() <= index)
         .mapToLong(Segment::last);
+  }
+
+  /** The size of the newest two segments. One that Ratis renames meanwhile counts as empty. */
+  public long newestBytes() throws IOException {
+    List<Segment> all = segments(directory.getParent());
+    long bytes = 0;
+    for (Segment each : all.subList(Math.max(0, all.size() - 2), all.size())) {
+      try {
+        bytes += Files.size(each.file());
+      } catch (NoSuchFileException renamed) {
+        LOG.debug("{} has just been closed or deleted", each.file());
+      }
+    }
+    return bytes;
+  }
+
+  /** Deletes the closed segments that end before an index, oldest first. */
+  public void deleteBefore(long index) throws IOException {
+    for (Segment each : segments(directory.getParent())) {
+      if (each.last() < index) {
+        timer.run("deleting", each.file(), () -> Files.deleteIfExists(each.file()));
+      }
+    }
   }
 
   /**
