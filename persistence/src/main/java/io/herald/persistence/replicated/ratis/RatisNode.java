@@ -233,7 +233,7 @@ public final class RatisNode implements RaftNode {
   }
 
   /** Builds the Ratis configuration for changes of up to {@code largestBytes} each. */
-  private RaftProperties properties(int largestBytes, LogShare share) {
+  RaftProperties properties(int largestBytes, LogShare share) {
     var properties = new RaftProperties();
     RaftConfigKeys.Rpc.setType(properties, new RaftTransport.Type());
     RaftServerConfigKeys.setStorageDir(properties, List.of(settings.directory().toFile()));
@@ -256,6 +256,10 @@ public final class RatisNode implements RaftNode {
     int buffer = ReplicaSettings.bufferBytes(largestBytes);
     RaftServerConfigKeys.Log.Appender.setBufferByteLimit(properties, SizeInBytes.valueOf(buffer));
     RaftServerConfigKeys.Log.setWriteBufferSize(properties, SizeInBytes.valueOf(buffer + 8L));
+    // The default, 64 MiB for all pending writes, would reject a larger entry forever. The
+    // proposal queue sends such an entry alone, so the default stays as room for the others.
+    long pending = RaftServerConfigKeys.Write.BYTE_LIMIT_DEFAULT.getSize() + buffer;
+    RaftServerConfigKeys.Write.setByteLimit(properties, SizeInBytes.valueOf(pending));
     limitMemory(properties, share);
     // Ratis then waits for RaftFiles.flush after its fsync instead of before it.
     RaftServerConfigKeys.Log.StateMachineData.setSync(properties, false);

@@ -26,7 +26,7 @@ public final class ProposalQueue {
   private static final Logger LOG = LoggerFactory.getLogger(ProposalQueue.class);
   private static final int IN_FLIGHT_MAX = 4;
 
-  /** Ratis rejects a proposal if more than 64 MiB are in flight. */
+  /** Ratis rejects a proposal if 64 MiB more than the largest entry are in flight. */
   private static final int IN_FLIGHT_BYTES_MAX = 32 << 20;
 
   private final int group;
