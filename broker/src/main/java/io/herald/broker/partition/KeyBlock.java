@@ -64,14 +64,23 @@ final class KeyBlock {
     replied.accept(this, reply);
   }
 
-  /** Replaces the block's keys, and then ends. */
+  /**
+   * Replaces the block's keys, and then ends. Runs {@code written} only after an fsync, because a
+   * power failure could otherwise keep the manifest's event and lose the block. If the fsync fails,
+   * the caller's next step writes the block again.
+   */
   void write(KeyLog keys, Runnable written) {
     kept.persist(
         List.of(new PublishKeysKept(keys)),
-        () -> {
-          end();
-          written.run();
-        },
+        () ->
+            log.when(
+                log.synced(),
+                (done, failure) -> {
+                  end();
+                  if (failure == null) {
+                    written.run();
+                  }
+                }),
         () -> write(keys, written));
   }
 

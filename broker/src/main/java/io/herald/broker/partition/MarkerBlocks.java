@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * Moves markers from the manifest, which must stay small, to blocks, and loads them from there.
  * Part of the actor {@link TopicPartition}.
  *
- * <p>A block is written before the manifest lists it. It is retired when its markers have expired,
+ * <p>A block is fsynced before the manifest lists it. It is retired when its markers have expired,
  * or when most stored markers have been superseded and its remaining ones have been written again.
  * One step runs at a time, and repeating its event changes nothing.
  */
@@ -163,21 +163,8 @@ final class MarkerBlocks {
             needed,
             () -> {
               sizes.put(blocks.next(), needed.size());
-              storeWhenSynced(moved);
+              store(moved);
             });
-  }
-
-  /** Otherwise, a power failure could keep the manifest's event and lose the block. */
-  private void storeWhenSynced(MarkersMoved event) {
-    tasks++;
-    log.when(
-        log.synced(),
-        (done, failure) -> {
-          tasks--;
-          if (failure == null) { // after a failure, housekeeping starts the step again
-            store(event);
-          }
-        });
   }
 
   private void store(MarkersMoved event) {

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
  * </pre>
  *
  * <p>The first two are snapshotted as a whole, so they must stay small. The number of automatic
- * keys is limited. Publishers' own keys move on to blocks, in the background. A block is written
+ * keys is limited. Publishers' own keys move on to blocks, in the background. A block is fsynced
  * before the manifest lists it, and only then do the others drop its keys.
  */
 final class StoredKeys {

@@ -391,6 +391,11 @@ public final class PartitionWorld implements AutoCloseable {
     ((FailingOnce) shared.eventWriter().orElseThrow()).isLosing.set(true);
   }
 
+  /** Sets whether the fsyncs fail that the partition asks for. */
+  void failSyncs(boolean fails) {
+    ((FailingOnce) shared.eventWriter().orElseThrow()).failsSyncs.set(fails);
+  }
+
   /** How many batches the partition has allowed the store to compress. */
   int compressibleWrites() {
     return ((FailingOnce) shared.eventWriter().orElseThrow()).compressible.get();
@@ -577,10 +582,16 @@ public final class PartitionWorld implements AutoCloseable {
       EventWriter store,
       AtomicBoolean isFailing,
       AtomicBoolean isLosing,
+      AtomicBoolean failsSyncs,
       AtomicInteger compressible)
       implements EventWriter {
     FailingOnce(EventWriter store) {
-      this(store, new AtomicBoolean(), new AtomicBoolean(), new AtomicInteger());
+      this(
+          store,
+          new AtomicBoolean(),
+          new AtomicBoolean(),
+          new AtomicBoolean(),
+          new AtomicInteger());
     }
 
     @Override
@@ -614,7 +625,9 @@ public final class PartitionWorld implements AutoCloseable {
 
     @Override
     public CompletableFuture<Done> sync() {
-      return store.sync();
+      return failsSyncs.get()
+          ? CompletableFuture.failedFuture(new IOException("EIO"))
+          : store.sync();
     }
 
     @Override

@@ -6,11 +6,15 @@ import akka.Done;
 import io.herald.broker.api.ConnectionMessage.AppendReply;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.delivery.DedupTable;
+import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.common.format.DataFormat;
+import io.herald.persistence.partition.KeyBlocks;
+import io.herald.persistence.partition.ManifestEvent;
+import io.herald.persistence.partition.ManifestState;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.testkit.Await;
@@ -105,6 +109,56 @@ class StoredKeysTest {
     clock.pass(Duration.ofMinutes(3));
     Await.until("the blocks are deleted", this::blocks, count -> count == 0);
     assertThat(publish("k", 0, 10)).isZero();
+  }
+
+  @Test
+  void theManifestListsABlockOnlyAfterAnFsync() {
+    start("embedded", DataFormat.V6);
+    world.failSyncs(true);
+    publish("k", 0, 1250);
+    Await.until("a block is written", this::blocks, count -> count > 0);
+    publish("k", 1250, 2000);
+    assertThat(stopAndListBlocks()).isEmpty();
+
+    world.failSyncs(false);
+    world.start(world.store());
+    assertThat(publish("k", 0, KEYS)).isEqualTo(2000);
+    Await.until("further blocks are written", this::blocks, count -> count > 1);
+    assertThat(stopAndListBlocks()).isNotEmpty();
+  }
+
+  /** A backup copies the blocks after the manifest, so one may have expired in between. */
+  @Test
+  void aListedBlockThatExpiredDuringABackupIsNotNeeded() {
+    start("embedded", DataFormat.V6);
+    publish("old", 0, KEYS / 2);
+    Await.until("two blocks are written", this::blocks, count -> count > 1);
+    clock.pass(Duration.ofMinutes(8));
+    publish("new", 0, KEYS / 2);
+    long oldest = stopAndListBlocks().get(0).number();
+    clock.pass(Duration.ofMinutes(3));
+    world.shared.purge().purge(world.id.keysPersistenceId(oldest)).toCompletableFuture().join();
+
+    world.start(world.store());
+    assertThat(publish("new", 0, KEYS / 2)).isEqualTo(KEYS / 2);
+    assertThat(publish("old", 0, 10)).isZero();
+  }
+
+  private List<KeyBlocks.Block> stopAndListBlocks() {
+    world.stop();
+    var replies = world.kit.<EventKeeper.Reply<ManifestState>>createTestProbe();
+    var keeper =
+        world.kit.spawn(
+            EventKeeper.<ManifestEvent, ManifestState>durable(
+                world.id.manifestPersistenceId(),
+                world.shared.plugins(),
+                ManifestState.EMPTY,
+                ManifestState::apply,
+                replies.ref()::tell));
+    var found =
+        (EventKeeper.Recovered<ManifestState>) replies.receiveMessage(PartitionWorld.TIMEOUT);
+    world.kit.stop(keeper, PartitionWorld.TIMEOUT);
+    return found.state().keyBlocks().all();
   }
 
   @Test
