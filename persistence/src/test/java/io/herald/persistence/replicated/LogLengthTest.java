@@ -8,6 +8,8 @@ import io.herald.persistence.replicated.ratis.RatisDivisions;
 import io.herald.persistence.replicated.replica.AppliedState;
 import io.herald.testkit.Await;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -37,6 +39,8 @@ class LogLengthTest extends ThreeMachines {
     storeMore(ENTRIES_MAX + 2 * SHARE.segmentEntries());
     awaitShortLogs();
 
+    assertThatALeftoverOfAPurgeIsDeleted();
+
     int absent = (home(ID) + 1) % machines.length;
     long lastCatchUp = lastCatchUp(absent);
     stop(absent);
@@ -64,6 +68,17 @@ class LogLengthTest extends ThreeMachines {
 
     machines[stalled].disk().resume();
     awaitShortLogs();
+  }
+
+  private void assertThatALeftoverOfAPurgeIsDeleted() throws IOException {
+    Path group = groups(0).get(machines[0].shardOf(ID));
+    Path leftover = Files.createFile(group.resolve("current/log_1-1"));
+    Await.until(
+        "the file is deleted",
+        () -> {
+          machines[0].replicas().makeDurable();
+          return Files.notExists(leftover);
+        });
   }
 
   private void storeMore(int count) {

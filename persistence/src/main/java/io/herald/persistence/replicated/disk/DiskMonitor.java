@@ -334,6 +334,7 @@ public final class DiskMonitor implements PeerDisks {
         machine.checkpoints().makeDurable();
         machine.purger().purgeIfLong();
         machine.purger().eraseDeleted();
+        machine.purger().deleteLeftovers();
       } catch (IOException | RuntimeException e) {
         if (machines().contains(machine)) { // otherwise its replica has just been deleted
           Failure failure = Failure.of(e);

@@ -44,6 +44,7 @@ public final class LogPurger {
   private long bytesPurged;
   private int checks;
   private long settledIndex = -1; // durable at the last call of eraseDeleted
+  private long purgedBefore = -1; // the start of the log at the last call of deleteLeftovers
   private long measureAtNanos = NodeClock.monotonicNanos();
   private long usefulLogBytes;
 
@@ -172,6 +173,20 @@ public final class LogPurger {
       if (end.isPresent() && !isNeededAfterCatchUp(end.getAsLong())) {
         log.purge(end.getAsLong() + 1);
       }
+    }
+  }
+
+  /**
+   * Deletes the files of entries that had been purged by the previous call. Raft ignores an error
+   * when it deletes them, and never tries again, but they may contain deleted messages.
+   */
+  public synchronized void deleteLeftovers() throws IOException {
+    OptionalLong durable = purgeableIndex();
+    if (durable.isPresent()) {
+      long before = purgedBefore;
+      long first = replica.log().firstIndex();
+      purgedBefore = first < 0 ? durable.getAsLong() + 1 : first;
+      replica.log().deleteBefore(before);
     }
   }
 

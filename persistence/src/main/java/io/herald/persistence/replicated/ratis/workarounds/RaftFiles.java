@@ -184,10 +184,15 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
     return bytes;
   }
 
-  /** Deletes the closed segments that end before an index, oldest first. */
+  /**
+   * Deletes the segments that end before an index, oldest first. That includes one that Ratis has
+   * failed to rename, which ends where the next one begins.
+   */
   public void deleteBefore(long index) throws IOException {
-    for (Segment each : segments(directory.getParent())) {
-      if (each.last() < index) {
+    List<Segment> all = segments(directory.getParent());
+    for (int i = 0; i < all.size(); i++) {
+      Segment each = all.get(i);
+      if (each.last() < index || (i + 1 < all.size() && all.get(i + 1).first() <= index)) {
         timer.run("deleting", each.file(), () -> Files.deleteIfExists(each.file()));
       }
     }

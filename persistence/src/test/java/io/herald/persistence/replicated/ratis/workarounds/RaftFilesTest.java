@@ -106,6 +106,21 @@ class RaftFilesTest {
   }
 
   @Test
+  void onlySegmentsThatEndBeforeAnIndexAreDeleted() throws Exception {
+    Path closed = segment("log_0-4", 5);
+    Path unrenamed = segment("log_inprogress_5", 5);
+    Path open = segment("log_inprogress_10", 1);
+    files.deleteBefore(4);
+    assertThat(closed).exists();
+    files.deleteBefore(9);
+    assertThat(closed).doesNotExist();
+    assertThat(unrenamed).exists();
+    files.deleteBefore(99);
+    assertThat(unrenamed).doesNotExist();
+    assertThat(open).exists();
+  }
+
+  @Test
   void aLogThatEndsBeforeTheDurableEntryIsDamagedUnlessACatchUpHasReplacedIt() throws Exception {
     Path closed = segment("log_0-4", 5);
     Path open = segment("log_inprogress_5", 2);
