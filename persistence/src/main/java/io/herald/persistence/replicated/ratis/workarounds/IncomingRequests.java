@@ -104,7 +104,8 @@ public final class IncomingRequests {
             });
     if (vote.getServerReply().getSuccess() && !request.getPreVote()) {
       try {
-        RaftFiles.syncVote(own.getRaftStorage().getStorageDir().getRoot().toPath());
+        RaftFiles.syncVote(
+            own.getRaftStorage().getStorageDir().getRoot().toPath(), request.getCandidateTerm());
       } catch (IOException e) {
         LOG.warn(
             "Rejected a vote request in a Raft election because the vote cannot be"

@@ -657,6 +657,19 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   }
 
   /**
+   * Like {@link #syncVote(Path)}, but fails unless the durable vote rules out another one in this
+   * term. A candidate's own election can overwrite the vote that it has just granted with an older
+   * state, because Ratis stores the two under different locks.
+   */
+  public static void syncVote(Path group, long term) throws IOException {
+    syncVote(group);
+    Optional<String> kept = intactVote(current(group), KEPT_VOTE);
+    if (term(kept) < term || (term(kept) == term && kept.orElseThrow().contains("\nvotedFor=\n"))) {
+      throw new IOException("the vote was overwritten");
+    }
+  }
+
+  /**
    * Restores the last durable vote if the vote file is corrupt. On a full disk, Ratis even replaces
    * that file with an empty one. Must be called before Ratis reads the file.
    *

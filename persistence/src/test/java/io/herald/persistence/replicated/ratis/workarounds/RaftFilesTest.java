@@ -96,6 +96,19 @@ class RaftFilesTest {
   }
 
   @Test
+  void aVoteThatAnElectionHasOverwrittenIsNotGranted() throws Exception {
+    Path vote = directory.resolve("raft-meta");
+    for (String older : List.of("#\nvotedFor=a\nterm=2\n", "#\nvotedFor=\nterm=3\n")) {
+      Files.writeString(vote, older);
+      assertThatThrownBy(() -> RaftFiles.syncVote(group, 3)).hasMessageContaining("overwritten");
+    }
+    for (String binding : List.of("#\nvotedFor=b\nterm=3\n", "#\nvotedFor=\nterm=4\n")) {
+      Files.writeString(vote, binding);
+      RaftFiles.syncVote(group, 3);
+    }
+  }
+
+  @Test
   void aCrashWhileOldEntriesAreDeletedIsNotDamage() throws Exception {
     Path oldest = segment("log_0-4", 5);
     segment("log_10-12", 3); // 5 to 9 are already deleted
