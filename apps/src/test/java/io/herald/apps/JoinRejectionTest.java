@@ -22,10 +22,15 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Nodes that cannot join a cluster or cannot start, and what they report. */
+/**
+ * Nodes that cannot join a cluster or cannot start, and what they report. These tests run alone,
+ * because a node that is starved of CPU time stops waiting for its seed.
+ */
+@Isolated
 @Tag("long")
 class JoinRejectionTest {
   private static final String DIFFER = "this node's settings differ from the cluster's: ";

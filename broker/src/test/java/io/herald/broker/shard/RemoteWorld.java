@@ -30,6 +30,7 @@ final class RemoteWorld implements AutoCloseable {
         actor { provider = remote, allow-java-serialization = off }
         remote.artery {
           transport = tcp
+          advanced.inbound-lanes = 1 # as on a node, so that messages arrive in order
           canonical { hostname = "127.0.0.1", port = 0 }
         }
         coordinated-shutdown {
@@ -65,8 +66,8 @@ final class RemoteWorld implements AutoCloseable {
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE, node, flags);
     ActorTestKit other =
         ActorTestKit.create("partition", node.withFallback(ConfigFactory.load()).resolve());
-    RemoteWatch.start(leader.kit.system(), WATCH_TIMEOUT);
-    RemoteWatch.start(other.system(), WATCH_TIMEOUT);
+    RemoteWatch.start(leader.kit.system(), Await.scaled(WATCH_TIMEOUT));
+    RemoteWatch.start(other.system(), Await.scaled(WATCH_TIMEOUT));
     return new RemoteWorld(leader, other);
   }
 
