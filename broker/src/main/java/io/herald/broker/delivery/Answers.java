@@ -41,6 +41,8 @@ final class Answers {
   /** Records that another consumer has finished a message that this one will still answer. */
   void withdrawn() {
     overdue++;
+    blocker = UNKNOWN_BLOCKER; // its handler may still be running the message
+    blockedTo = sequence;
   }
 
   /** Records an answer for a message in flight. */

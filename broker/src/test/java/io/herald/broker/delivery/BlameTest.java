@@ -133,6 +133,8 @@ class BlameTest extends LedgerFixture {
     assertThat(ledger.finishLate(1, 0)).isTrue();
     assertThat(ledger.view().inFlight(5)).containsExactly(1);
     assertThat(ledger.capacity()).isEqualTo(4);
+    timeOut();
+    assertThat(ledger.view().failures(1)).as("it waited behind the finished job").isZero();
   }
 
   @Test
