@@ -89,7 +89,9 @@
     <aws-sdk.version>2.61.5</aws-sdk.version>
     <zstd-jni.version>1.5.7-9</zstd-jni.version>
     <nimbus-jose-jwt.version>10.11.1</nimbus-jose-jwt.version>
-    <ratis.version>3.3.0</ratis.version>
+    <ratis.version>3.3.1</ratis.version>
+    <!-- Not every mirror of Maven Central has the test jars of the latest patch release. -->
+    <ratis-tests.version>3.3.0</ratis-tests.version>
     <lit-html.version>3.2.1</lit-html.version>
     <uplot.version>1.6.30</uplot.version>
     <prometheus.version>1.10.0</prometheus.version>

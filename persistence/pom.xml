@@ -116,14 +116,14 @@
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-server</artifactId>
-      <version>${ratis.version}</version>
+      <version>${ratis-tests.version}</version>
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.apache.ratis</groupId>
       <artifactId>ratis-common</artifactId>
-      <version>${ratis.version}</version>
+      <version>${ratis-tests.version}</version>
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>

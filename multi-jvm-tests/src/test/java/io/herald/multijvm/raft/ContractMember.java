@@ -42,7 +42,6 @@ final class ContractMember implements RaftListener, RequestFilter {
   final List<Append> appended = new CopyOnWriteArrayList<>();
   final AtomicInteger sent = new AtomicInteger();
   private final Function<RaftMember, State> others;
-  private volatile List<RaftMember> founders = List.of();
   volatile RaftNode node; // null while it is stopped
   volatile RaftGroup group;
   volatile State state;
@@ -70,7 +69,6 @@ final class ContractMember implements RaftListener, RequestFilter {
 
   /** Restarts the replica if it has files, and otherwise adds it. */
   void start(RaftNode created, List<RaftMember> initial) throws IOException {
-    founders = initial;
     node = created;
     node.start(self, 1 << 16, any -> this, this::answer);
     if (!node.has(GROUP)) {
@@ -104,11 +102,6 @@ final class ContractMember implements RaftListener, RequestFilter {
 
   long count(String event) {
     return events.stream().filter(event::equals).count();
-  }
-
-  @Override
-  public List<RaftMember> founders() {
-    return founders;
   }
 
   @Override

@@ -336,6 +336,7 @@ final class ModelLeader {
     boolean wasToldToCatchUp;
     long next;
     long match = -1;
+    long snapshot; // where the follower has said that its snapshot ends
     long heardNanos = host.nanos() - replica.timeoutMax;
     long confirmedNanos = -1; // when the last accepted request was sent
     long heartbeatNanos = heardNanos;
@@ -422,7 +423,7 @@ final class ModelLeader {
     }
 
     boolean lacksPrevious(long index) {
-      return index > 0 && log.position(index - 1).isEmpty();
+      return index > 0 && index != snapshot + 1 && log.position(index - 1).isEmpty();
     }
 
     void readAndSend(boolean isHeartbeat) {
@@ -442,6 +443,7 @@ final class ModelLeader {
         wasToldToCatchUp = false;
         next = 0;
         match = -1;
+        snapshot = 0;
         host.after(RETRY_NANOS, this::step);
       }
     }
@@ -569,8 +571,7 @@ final class ModelLeader {
     }
 
     void sendNotice() {
-      long start = log.first() < 0 ? log.next() : log.first();
-      long first = lacksPrevious(start) ? start + 1 : start;
+      long first = log.first() < 0 ? log.next() : log.first();
       Configuration members = replica.configuration();
       node.then(
           node.attempt(
@@ -585,6 +586,7 @@ final class ModelLeader {
               wasToldToCatchUp = true;
               next = reply.next();
               match = next - 1;
+              snapshot = match;
             } else if (reply.outcome() == Outcome.WRONG_TERM) {
               onTerm(reply.term());
             }

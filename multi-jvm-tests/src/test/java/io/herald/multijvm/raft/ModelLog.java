@@ -192,9 +192,16 @@ final class ModelLog implements RaftLog {
     }
   }
 
-  /** Ratis ignores a failure to write this file. */
-  void store(Entry configuration) {
-    ignoringErrors(() -> replace("raft-meta.conf", configuration.proto().toByteArray()));
+  void store(Entry configuration) throws IOException {
+    replace("raft-meta.conf", configuration.proto().toByteArray());
+    Files.deleteIfExists(current.resolve("raft-meta.bootstrap"));
+  }
+
+  void storeFounders(Configuration founders) throws IOException {
+    if (!founders.current().isEmpty() && storedConfiguration().isEmpty()) {
+      var members = Entry.of(0, founders).proto().getConfigurationEntry();
+      replace("raft-meta.bootstrap", members.toByteArray());
+    }
   }
 
   /** Ratis renames the file even if the write has failed. */
@@ -224,12 +231,8 @@ final class ModelLog implements RaftLog {
     }
   }
 
-  Optional<Configuration> storedConfiguration() {
-    try {
-      return RaftFiles.configuration(current.getParent()).flatMap(c -> Entry.of(c).configuration());
-    } catch (IOException unreadable) {
-      return Optional.empty();
-    }
+  Optional<Configuration> storedConfiguration() throws IOException {
+    return RaftFiles.configuration(current.getParent()).flatMap(c -> Entry.of(c).configuration());
   }
 
   /** Reads the segments, and returns their entries. */

@@ -21,7 +21,6 @@ import io.herald.persistence.replicated.raft.RaftState.Configuration;
 import io.herald.persistence.replicated.raft.RaftState.Phase;
 import io.herald.persistence.replicated.raft.RaftState.Role;
 import io.herald.persistence.replicated.raft.RequestFilter;
-import io.herald.persistence.replicated.ratis.transport.RaftPeers;
 import io.herald.persistence.replicated.ratis.workarounds.RaftFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -132,9 +131,9 @@ final class ModelReplica implements RaftGroup {
 
   void open(LogShare share) throws IOException {
     log = new ModelLog(this, directory, share);
+    log.storeFounders(founders);
     log.storedConfiguration().ifPresent(this::configure);
     listener.diskTimer().run("fsync of", directory, log.files::makeDurable);
-    log.files.begin(RaftPeers.peers(listener.founders()));
     listener.onOpen(this);
     log.load().forEach(entry -> entry.configuration().ifPresent(this::configure));
     term = log.vote.term();
@@ -704,7 +703,7 @@ final class ModelReplica implements RaftGroup {
                 }));
   }
 
-  private void adopt(Configuration members) {
+  private void adopt(Configuration members) throws IOException {
     boolean isKnown = members.equals(configuration());
     configurations.tailMap(members.index(), true).clear();
     configure(members);
@@ -804,7 +803,7 @@ final class ModelReplica implements RaftGroup {
     }
   }
 
-  private void apply(Entry entry) {
+  private void apply(Entry entry) throws IOException {
     LogPosition position = entry.position();
     node.network.checkCommitted(this, position);
     if (entry.proposal().isEmpty()) {

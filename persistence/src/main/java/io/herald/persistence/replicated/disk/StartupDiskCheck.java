@@ -355,8 +355,8 @@ public record StartupDiskCheck(
    */
   static long checkFiles(RaftLogFiles raftFiles, Path group, Consumer<StoredEntry> unapplied)
       throws IOException {
-    raftFiles.restoreVote(group);
-    var unused = raftFiles.configuration(group); // Ratis would ignore an unreadable one
+    raftFiles.repairMetadata(group);
+    var unused = raftFiles.configuration(group); // reports an unreadable one as damage
     AppliedState applied = AppliedState.read(group);
     long last = applied.readLog(raftFiles, group, applied.index(), unapplied);
     try {

@@ -5,7 +5,6 @@ import io.herald.persistence.journal.DiskTimer;
 import io.herald.persistence.replicated.membership.RaftMember;
 import java.io.IOException;
 import java.nio.ByteBuffer;
-import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
@@ -15,9 +14,6 @@ import java.util.concurrent.CompletableFuture;
  * order, and these may block. Any thread may call the other methods.
  */
 public interface RaftListener {
-  /** The members to store as the first configuration if there is none; empty to store nothing. */
-  List<RaftMember> founders();
-
   /** Times the operations on the replica's files. */
   DiskTimer diskTimer();
 

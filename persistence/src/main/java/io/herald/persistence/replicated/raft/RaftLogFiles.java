@@ -44,8 +44,8 @@ public interface RaftLogFiles {
   /** Cuts the log at its first unreadable entry. */
   void discardTail(Path group) throws IOException;
 
-  /** Restores the last durable vote if the current one is unreadable. Do this before each start. */
-  void restoreVote(Path group) throws IOException;
+  /** Repairs an unreadable vote or an empty configuration. Do this before each start. */
+  void repairMetadata(Path group) throws IOException;
 
   /**
    * Discards what a replica wrote after its last successful fsync, before it restarts after an

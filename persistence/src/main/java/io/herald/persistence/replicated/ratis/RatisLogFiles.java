@@ -73,8 +73,8 @@ public final class RatisLogFiles implements RaftLogFiles {
   }
 
   @Override
-  public void restoreVote(Path group) throws IOException {
-    RaftFiles.restoreVote(group);
+  public void repairMetadata(Path group) throws IOException {
+    RaftFiles.repairMetadata(group);
   }
 
   @Override

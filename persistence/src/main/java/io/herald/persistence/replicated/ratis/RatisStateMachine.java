@@ -62,7 +62,6 @@ final class RatisStateMachine extends BaseStateMachine implements FilterOwner {
         new RaftFiles(
             directory, FileSupport::syncDirectory, listener.diskTimer(), listener.fsyncing());
     listener.diskTimer().run("fsync of", directory, files::makeDurable);
-    files.begin(RaftPeers.peers(listener.founders()));
     listener.onOpen(
         new RatisGroup(division, new RatisReplicaLog(division, files, share), transport));
     filter = listener.filter();

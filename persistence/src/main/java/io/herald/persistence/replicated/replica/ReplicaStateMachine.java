@@ -166,11 +166,6 @@ public final class ReplicaStateMachine implements RaftListener {
   }
 
   @Override
-  public List<RaftMember> founders() {
-    return founders;
-  }
-
-  @Override
   public DiskTimer diskTimer() {
     return replica.store().diskTimer();
   }

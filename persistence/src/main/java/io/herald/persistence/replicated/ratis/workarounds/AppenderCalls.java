@@ -96,12 +96,6 @@ public final class AppenderCalls {
       CheckedFunction<InstallSnapshotRequestProto, InstallSnapshotReplyProto, IOException> send)
       throws IOException {
     TermIndex first = appender.shouldNotifyToInstallSnapshot();
-    if (first != null && first.getIndex() > 0 && appender.getPrevious(first.getIndex()) == null) {
-      // Ask for a snapshot that includes the first entry of the log. Ratis cannot send that
-      // entry itself, because it no longer knows the entry before it.
-      first = TermIndex.valueOf(first.getTerm(), first.getIndex() + 1);
-    }
-
     var request = first == null ? null : appender.newInstallSnapshotNotificationRequest(first);
     if (request == null || !appender.isRunning()) { // a deposed leader must not send it
       throw new IOException("the follower no longer needs a snapshot from this node");

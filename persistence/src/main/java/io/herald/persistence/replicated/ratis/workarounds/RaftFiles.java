@@ -35,7 +35,6 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftConfigurationProto;
-import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.storage.FileInfo;
 import org.apache.ratis.server.storage.RaftStorageDirectory;
@@ -43,7 +42,6 @@ import org.apache.ratis.statemachine.SnapshotInfo;
 import org.apache.ratis.statemachine.StateMachine;
 import org.apache.ratis.statemachine.impl.FileListSnapshotInfo;
 import org.apache.ratis.thirdparty.com.google.protobuf.InvalidProtocolBufferException;
-import org.apache.ratis.util.ProtoUtils;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -77,6 +75,9 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
 
   /** The Ratis file that stores the group's latest configuration. */
   private static final String CONFIGURATION = "raft-meta.conf";
+
+  /** The Ratis file that stores a group's initial members, until it has a configuration. */
+  private static final String FOUNDERS = "raft-meta.bootstrap";
 
   /** Fsyncs a directory. */
   public interface Names {
@@ -199,25 +200,6 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   }
 
   /**
-   * Stores a group's initial members before it starts. Ratis does so only after the first election,
-   * so a replica that stopped before that election could never rejoin.
-   */
-  public void begin(List<RaftPeer> founders) throws IOException {
-    Path file = directory.resolve(CONFIGURATION);
-    if (!founders.isEmpty() && !FileStatus.exists(file)) {
-      DurableFile.replaceWithoutDirectorySync(
-          file,
-          LogEntryProto.newBuilder()
-              .setConfigurationEntry(
-                  RaftConfigurationProto.newBuilder()
-                      .addAllPeers(ProtoUtils.toRaftPeerProtos(founders)))
-              .build()
-              .toByteArray());
-      names.sync(directory);
-    }
-  }
-
-  /**
    * Fsyncs the name of the configuration that Ratis has stored during a catch-up. A replica without
    * one rejects every candidate, although its leader may already have made it a member.
    */
@@ -227,21 +209,31 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
 
   /** The configuration that Ratis keeps outside a group's log; empty if there is none. */
   public static Optional<LogEntryProto> configuration(Path group) throws IOException {
-    Path file = current(group).resolve(CONFIGURATION);
+    Path latest = current(group).resolve(CONFIGURATION);
+    Path file = hasContent(latest) ? latest : current(group).resolve(FOUNDERS);
+    if (!hasContent(file)) {
+      return Optional.empty();
+    }
     try {
-      return FileStatus.exists(file)
-          ? Optional.of(LogEntryProto.parseFrom(GroupDirectory.readAll(file)))
-          : Optional.empty();
+      byte[] content = GroupDirectory.readAll(file);
+      return Optional.of(
+          file.equals(latest)
+              ? LogEntryProto.parseFrom(content)
+              : LogEntryProto.newBuilder()
+                  .setConfigurationEntry(RaftConfigurationProto.parseFrom(content))
+                  .build());
     } catch (InvalidProtocolBufferException corrupt) {
       throw new DamagedException(file + " is corrupt");
     }
   }
 
+  private static boolean hasContent(Path file) throws IOException {
+    return FileStatus.exists(file) && Files.size(file) > 0;
+  }
+
   /** Whether Ratis has created a group's directory but has never started the group. */
   public static boolean hasNeverStarted(Path group) throws IOException {
-    return FileStatus.exists(group)
-        && !FileStatus.exists(current(group).resolve(CONFIGURATION))
-        && hasNoEntries(group);
+    return FileStatus.exists(group) && hasNoEntries(group) && configuration(group).isEmpty();
   }
 
   public static boolean hasNoEntries(Path group) throws IOException {
@@ -461,7 +453,7 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
    * @param syncedIndex the last entry of the last successful fsync
    */
   public static void prepareRestart(Path group, long syncedIndex) throws IOException {
-    restoreVote(group);
+    repairMetadata(group);
     if (intactVote(current(group), VOTE).isEmpty()) {
       throw new DamagedException("the files in " + group + " have disappeared");
     }
@@ -670,12 +662,17 @@ public final class RaftFiles implements StateMachine.DataApi, Closeable {
   }
 
   /**
-   * Restores the last durable vote if the vote file is corrupt. On a full disk, Ratis even replaces
-   * that file with an empty one. Must be called before Ratis reads the file.
+   * Restores the last durable vote if the vote file is corrupt, and deletes empty configurations.
+   * On a full disk, Ratis replaces each of these files with an empty one, and then cannot start.
    *
    * @throws DamagedException if the group has entries, but no readable vote
    */
-  public static void restoreVote(Path group) throws IOException {
+  public static void repairMetadata(Path group) throws IOException {
+    for (String name : List.of(CONFIGURATION, FOUNDERS)) {
+      if (!hasContent(current(group).resolve(name))) {
+        Files.deleteIfExists(current(group).resolve(name));
+      }
+    }
     Optional<String> vote = intactVote(current(group), VOTE);
     Optional<String> kept = intactVote(current(group), KEPT_VOTE);
     if (term(kept) > term(vote)) {

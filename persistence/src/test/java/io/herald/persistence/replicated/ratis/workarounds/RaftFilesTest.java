@@ -90,7 +90,7 @@ class RaftFilesTest {
       Files.writeString(vote, spoiled);
       assertThatThrownBy(() -> RaftFiles.syncVote(group))
           .hasMessageContaining("could not be written");
-      RaftFiles.restoreVote(group);
+      RaftFiles.repairMetadata(group);
       assertThat(vote).hasContent(first);
     }
   }
@@ -169,7 +169,7 @@ class RaftFilesTest {
     RaftFiles.syncVote(group);
     for (String flipped : List.of("term=3", "term=w", "tErm=7")) {
       Files.writeString(vote, intact.replace("term=7", flipped));
-      RaftFiles.restoreVote(group);
+      RaftFiles.repairMetadata(group);
       assertThat(vote).hasContent(intact);
     }
   }

@@ -237,9 +237,11 @@ class StockRatisTest {
   }
 
   @Test
-  void theInitialMembersAreNotStoredBeforeTheFirstElection() throws Exception {
+  void theInitialMembersCanBeReadBeforeTheFirstElection() throws Exception {
     var unused = start(NEVER, "self", "a", "b");
-    assertThat(RaftFiles.configuration(groupDirectory())).isEmpty();
+    var stored = RaftFiles.configuration(groupDirectory()).orElseThrow();
+    assertThat(stored.getConfigurationEntry().getPeersList()).hasSize(3);
+    assertThat(RaftFiles.hasNeverStarted(groupDirectory())).isFalse();
   }
 
   /** A restarted server has no initial members to fall back on, so it is a learner afterward. */
@@ -294,6 +296,20 @@ class StockRatisTest {
     server.close();
     Files.write(groupDirectory().resolve("current").resolve("raft-meta"), new byte[0]);
     assertThatThrownBy(() -> start(NEVER, "self", "a", "b")).hasStackTraceContaining("raft-meta");
+  }
+
+  /** On a full disk, Ratis leaves such a file. */
+  @ParameterizedTest
+  @ValueSource(strings = {"raft-meta.conf", "raft-meta.bootstrap"})
+  void anEmptyConfigurationPreventsTheStart(String name) throws Exception {
+    var unused = start(NEVER, "self", "a", "b");
+    server.close();
+    Files.write(groupDirectory().resolve("current").resolve(name), new byte[0]);
+    assertThatThrownBy(() -> start(NEVER, "self", "a", "b")).isInstanceOf(Exception.class);
+
+    server.close();
+    RaftFiles.repairMetadata(groupDirectory());
+    assertThat(start(NEVER, "self", "a", "b").getRaftConf().getCurrentPeers()).hasSize(3);
   }
 
   @Test
