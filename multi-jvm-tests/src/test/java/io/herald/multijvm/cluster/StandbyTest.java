@@ -37,6 +37,7 @@ import org.junit.jupiter.api.io.TempDir;
  * also back, and then promotes a standby while they still run.
  */
 @Tag("long")
+@Tag("turn-0")
 @HeraldOnly("has no backups")
 @StartsCluster
 class StandbyTest {

@@ -45,37 +45,45 @@ final class FaultCatalog {
               PowerFaults.FAILED_FSYNCS,
               PowerFaults.COMPRESSING));
 
+  static final Fault INDEPENDENT_NODES =
+      round("network", THREE_LOCAL_PARTED, NetworkFaults::isolateAll);
+
+  static final Fault REPLICA_DISKS =
+      replicaDisks(
+          "disks",
+          ReplicaDiskFaults::slowDown,
+          ReplicaDiskFaults::hangFollower, // the previous fault has left a node without groups
+          ReplicaDiskFaults::hangLeader,
+          ReplicaDiskFaults::failFollower,
+          ReplicaDiskFaults::failFsyncs,
+          ReplicaDiskFaults::cutAll);
+
+  static final Fault REPLICA_NODES =
+      round(
+          "nodes and network",
+          THREE_REPLICATED_PARTED,
+          NodeFaults::pauseUntilReplaced,
+          NetworkFaults::isolate,
+          NetworkFaults::cutLink,
+          NetworkFaults::loseLargePackets,
+          NetworkFaults::blockRaftPort,
+          NetworkFaults::blockClusterPort,
+          NodeFaults::loseQuorum);
+
+  static final Fault CASSANDRA =
+      round(
+          "nodes, network and Cassandra",
+          THREE_SHARDED_PARTED,
+          NodeFaults::pauseUntilReplaced,
+          NetworkFaults::isolate,
+          NetworkFaults::cutLink,
+          CassandraFaults::cutOne,
+          CassandraFaults::cutAll,
+          NodeFaults::killOneByOne);
+
   /** The rounds of {@link FaultsTest}. */
-  static final List<Fault> CLUSTERS =
-      List.of(
-          round("network", THREE_LOCAL_PARTED, NetworkFaults::isolateAll),
-          replicaDisks(
-              "disks",
-              ReplicaDiskFaults::slowDown,
-              ReplicaDiskFaults::hangFollower, // the previous fault has left a node without groups
-              ReplicaDiskFaults::hangLeader,
-              ReplicaDiskFaults::failFollower,
-              ReplicaDiskFaults::failFsyncs,
-              ReplicaDiskFaults::cutAll),
-          round(
-              "nodes and network",
-              THREE_REPLICATED_PARTED,
-              NodeFaults::pauseUntilReplaced,
-              NetworkFaults::isolate,
-              NetworkFaults::cutLink,
-              NetworkFaults::loseLargePackets,
-              NetworkFaults::blockRaftPort,
-              NetworkFaults::blockClusterPort,
-              NodeFaults::loseQuorum),
-          round(
-              "nodes, network and Cassandra",
-              THREE_SHARDED_PARTED,
-              NodeFaults::pauseUntilReplaced,
-              NetworkFaults::isolate,
-              NetworkFaults::cutLink,
-              CassandraFaults::cutOne,
-              CassandraFaults::cutAll,
-              NodeFaults::killOneByOne));
+  private static final List<Fault> CLUSTERS =
+      List.of(INDEPENDENT_NODES, REPLICA_DISKS, REPLICA_NODES, CASSANDRA);
 
   /** Also runs on a cluster that had to form without CPU time. */
   static final Fault STARVATION =

@@ -4,6 +4,7 @@ import io.herald.multijvm.faults.harness.TestCluster;
 import io.herald.multijvm.harness.HeraldOnly;
 import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.multijvm.harness.StartsCluster;
+import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.DynamicTest;
@@ -27,7 +28,25 @@ class FaultsTest {
                   : TestCluster.start(shape));
 
   @TestFactory
-  Stream<DynamicTest> nothingIsLostWhateverBreaks() {
-    return rounds.tests(FaultCatalog.CLUSTERS);
+  Stream<DynamicTest> independentNodesSurviveNetworkFaults() {
+    return rounds.tests(List.of(FaultCatalog.INDEPENDENT_NODES));
+  }
+
+  @TestFactory
+  @Tag("turn-0")
+  Stream<DynamicTest> replicasSurviveDiskFaults() {
+    return rounds.tests(List.of(FaultCatalog.REPLICA_DISKS));
+  }
+
+  @TestFactory
+  @Tag("turn-1")
+  Stream<DynamicTest> replicasSurviveNodeAndNetworkFaults() {
+    return rounds.tests(List.of(FaultCatalog.REPLICA_NODES));
+  }
+
+  @TestFactory
+  @Tag("turn-2")
+  Stream<DynamicTest> nodesOnCassandraSurviveFaults() {
+    return rounds.tests(List.of(FaultCatalog.CASSANDRA));
   }
 }

@@ -27,6 +27,7 @@ import org.junit.jupiter.api.Test;
  * its new format is on. While this build has no new format, a rollback also works at the end.
  */
 @Tag("long")
+@Tag("turn-2")
 @HeraldOnly("has no replication")
 @StartsCluster
 class RollingUpgradeTest {

@@ -10,6 +10,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** The reference model against two nodes with the Cassandra store. */
 @Tag("long")
+@Tag("turn-1")
 @StartsCluster
 class ModelOnCassandraTest extends ModelSuite {
   @RegisterExtension static final SharedCassandra CASSANDRA = new SharedCassandra();

@@ -207,6 +207,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-2")
   @MethodSource("stopped")
   void anEmbeddedStoreIsReadAfterAShutdown(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -216,6 +217,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-0")
   @MethodSource("backup")
   void aBackupIsRestored(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -225,6 +227,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-0")
   @MethodSource("continuous")
   void theNewestAndAnEarlierPointOfAContinuousBackupAreRestored(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -240,6 +243,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-2")
   @MethodSource("delays")
   void deferredMessagesOutliveTheirSegmentsAndArriveWhenDue(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -254,6 +258,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-1")
   @MethodSource("imported")
   void anImportItsCallersAndThePositionsOfAPipeAreKept(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -272,6 +277,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-2")
   @MethodSource("replicated")
   void aReplicaIsReadByItself(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -281,6 +287,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-2")
   @MethodSource("batches")
   void compressedBatchesAreReadFromAReplicaItsArchiveAndABackup(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -305,6 +312,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-1")
   @MethodSource("clusters")
   void aClusterIsRead(Path archive) throws Exception {
     StoredData data = unpack(archive);
@@ -315,6 +323,7 @@ class OldDataTest {
 
   @ParameterizedTest
   @Tag("long")
+  @Tag("turn-0")
   @MethodSource("cassandra")
   void aKeyspaceIsRead(Path archive) throws Exception {
     StoredData data = unpack(archive);
