@@ -201,6 +201,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     int unanswered;
     int readyCount;
     int inFlight;
+    boolean hasAnswered;
     boolean mayHaveMore = true; // messages may be waiting there
     long unreportedBytes; // received, but not yet reported as written to the client
 
@@ -220,7 +221,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   private final ClientMemory memory;
   private final ReceiveRequest request;
   private final Pollers.Poller poller;
-  private final boolean expectsReservation;
+  private final boolean waitsForAll;
   private CompletableFuture<List<Received>> answer;
   private final long id;
   private final long timeoutMillis; // the client's or the node's, before the channel's settings
@@ -260,7 +261,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     this.id = Connections.nextSecretId();
     this.timeoutMillis = request.messageTimeout().orElse(node.settings.msgTimeout()).toMillis();
     this.poller = node.pollers.begin(request.topic(), request.channel(), request.client());
-    this.expectsReservation = poller.wasReserved.getAndSet(false);
+    this.waitsForAll = poller.mustWaitForAll.getAndSet(false);
     this.predecessor = poller.replaceIdle(Optional.empty());
     start();
   }
@@ -448,9 +449,16 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
 
   private void onReserve(Reserve reserve) {
     if (reserve.reservation() != Isolation.NONE) {
-      poller.wasReserved.set(true);
+      poller.mustWaitForAll.set(true);
     }
     shares.reserve(reserve.partition(), reserve.reservation());
+  }
+
+  /** A backlog on this node would otherwise keep a slower partition out of every response. */
+  private void noteIfTooLate() {
+    if (phase != Phase.RECEIVING) {
+      poller.mustWaitForAll.set(true);
+    }
   }
 
   private void onMoved(int partition) {
@@ -469,6 +477,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     long granted = subscribed.timeoutMillis();
     long longest = Math.max(granted, node.settings.maxMsgTimeout().toMillis());
     rejoining = 0;
+    noteIfTooLate();
     boolean isFirst = phase == Phase.RECEIVING && links.isEmpty();
     links.put(
         subscribed.partition(),
@@ -500,8 +509,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   /**
    * Sets the ready count. If the topic has an overflow partition, this first waits up to one tick
    * until all partitions are subscribed. Otherwise, low-priority messages could fill the response
-   * just by arriving first. If a reservation is likely, it also waits for their replies, or a
-   * backlog in the other partitions would spoil every request for a message that must go alone.
+   * just by arriving first. If a partition needs its turn, it also waits for all their replies.
    */
   private void requestMessages(boolean isOverdue) {
     if (hasRequested) {
@@ -511,7 +519,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
     boolean hasOverflow = topic != null && topic.spec().hasOverflow();
     boolean haveAllJoined = topic == null || links.size() >= topic.partitions().size();
     boolean isReady =
-        expectsReservation
+        waitsForAll
             ? haveAllJoined && links.values().stream().allMatch(link -> link.unanswered == 0)
             : haveAllJoined || !hasOverflow;
     if (isOverdue || isReady) {
@@ -576,6 +584,10 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
   private void onReadySet(ReadySet set) {
     Link link = links.get(set.partition());
     if (link != null) {
+      if (!link.hasAnswered) {
+        noteIfTooLate();
+      }
+      link.hasAnswered = true;
       link.unanswered = Math.max(0, link.unanswered - 1);
       link.inFlight = set.inFlight();
       link.mayHaveMore = set.moreWaits();

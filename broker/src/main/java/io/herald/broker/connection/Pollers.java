@@ -41,8 +41,11 @@ final class Pollers {
     private int subscriptions;
     private Idle idle; // null if there is none
 
-    /** Whether a partition has wanted its previous request for a message that must go alone. */
-    final AtomicBoolean wasReserved = new AtomicBoolean();
+    /**
+     * Whether its next request must wait for all partitions, because one has wanted the previous
+     * request for a message that must go alone, or has replied too late to take part in it.
+     */
+    final AtomicBoolean mustWaitForAll = new AtomicBoolean();
 
     private Poller(Group group, ClientStats first) {
       this.group = group;

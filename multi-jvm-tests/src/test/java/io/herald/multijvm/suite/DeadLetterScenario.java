@@ -20,6 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Messages that fail too often or expire. */
 abstract class DeadLetterScenario extends ClientScenario {
@@ -150,13 +151,15 @@ abstract class DeadLetterScenario extends ClientScenario {
     awaitCount("dead_lettered", 1);
   }
 
-  @Test
-  void aMessageThatHasCrashedConsumersIsAloneInItsResponse() throws Exception {
+  /** In a cluster, one of these partitions is on another node, and replies last. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1, 2})
+  void aMessageThatHasCrashedConsumersIsAloneInItsResponse(int partition) throws Exception {
     broker.http().change("/topic/partition/expand?partition_num=3&topic=" + topic);
-    publishTo(2, "suspect\nsuspect");
+    publishTo(partition, "suspect\nsuspect");
     killThriceWith(2);
-    publishTo(0, "other\n".repeat(500));
-    publishTo(1, "other\n".repeat(500));
+    publishTo((partition + 1) % 3, "other\n".repeat(500));
+    publishTo((partition + 2) % 3, "other\n".repeat(500));
     List<String> bodies = List.of();
     for (int requests = 0; !bodies.contains("suspect"); requests++) {
       assertThat(requests).as("requests without a suspect").isLessThan(30);
