@@ -64,6 +64,11 @@
         <artifactId>maven-jar-plugin</artifactId>
         <configuration>
           <outputDirectory>${project.build.directory}/herald/lib</outputDirectory>
+          <archive>
+            <manifestEntries>
+              <Premain-Class>io.herald.benchmarks.SoakClock</Premain-Class>
+            </manifestEntries>
+          </archive>
         </configuration>
       </plugin>
     </plugins>

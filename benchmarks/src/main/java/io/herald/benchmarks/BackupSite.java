@@ -65,10 +65,7 @@ final class BackupSite extends LocalSite {
 
   /** Suspends or resumes the follower. Unlike a restart, this keeps its compiled code. */
   void setFollowing(boolean isFollowing) throws IOException, InterruptedException {
-    String kill = "kill -s " + (isFollowing ? "CONT " : "STOP ") + follower.pid();
-    if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
-      throw new IllegalStateException(kill + " failed");
-    }
+    signal(isFollowing ? "CONT" : "STOP", follower.pid());
   }
 
   double followerCpuSeconds() {

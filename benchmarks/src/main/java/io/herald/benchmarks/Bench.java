@@ -86,6 +86,9 @@ public final class Bench implements Callable<Integer> {
   @Option(names = "--fleet")
   private boolean isFleet;
 
+  @Option(names = "--soak")
+  private boolean isSoak;
+
   private int rounds;
 
   private enum Signal {
@@ -137,8 +140,10 @@ public final class Bench implements Callable<Integer> {
     }
     if (isFeatures) {
       new FeatureBench(only, rounds, scale).run(isReplicated ? 3 : 1);
+    } else if (isSoak) {
+      new SoakBench(isReplicated ? 3 : 1, scale).run();
     } else if (isReplicated) {
-      throw new IllegalArgumentException("--replicated requires --features");
+      throw new IllegalArgumentException("--replicated requires --features or --soak");
     } else if (isFleet) {
       new FleetBench(only, rounds).run(brokers.stream().map(Target::parse).toList());
     } else {

@@ -4,6 +4,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.S3Server;
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.net.InetSocketAddress;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -15,9 +16,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
 /** New nodes, as processes of {@code ./herald}. */
@@ -26,10 +30,12 @@ class LocalSite implements AutoCloseable {
   private static final HttpClient HTTP =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
-  final List<Target> nodes = new ArrayList<>();
+  final List<Target> nodes = new CopyOnWriteArrayList<>();
   final Path directory;
+  final Map<String, String> environment = new HashMap<>();
   private final String secret = UUID.randomUUID().toString();
-  private final List<Process> processes = new ArrayList<>();
+  private final Map<String, Process> processes = new HashMap<>();
+  private final Map<String, List<String>> nodeArguments = new HashMap<>();
 
   interface Experiment {
     void runIn(Path directory) throws Exception;
@@ -82,12 +88,40 @@ class LocalSite implements AutoCloseable {
         seeds.forEach(seed -> flags.add("--cluster-seed=" + seed));
       }
       flags.addAll(List.of(options));
+      nodeArguments.put("n" + n, flags);
       long pid = start("n" + n, flags).pid();
       nodes.add(new Target("n" + n, tcp, Optional.of(http), Optional.of(pid)));
     }
+    awaitReady();
+  }
+
+  /** Kills the last node, starts it again, and returns its new process ID once it is ready. */
+  long restartLastNode() throws Exception {
+    Target old = nodes.get(nodes.size() - 1);
+    processes.get(old.name()).destroyForcibly().waitFor();
+    long pid = start(old.name(), nodeArguments.get(old.name())).pid();
+    nodes.set(
+        nodes.size() - 1, new Target(old.name(), old.tcp(), old.httpPort(), Optional.of(pid)));
+    awaitReady();
+    return pid;
+  }
+
+  private void awaitReady() throws Exception {
     for (Target node : nodes) {
       await("a ready node", () -> send("GET", address(node), "/ready").isPresent());
     }
+  }
+
+  /** Runs a short command to its end. */
+  static void run(String... command) throws IOException, InterruptedException {
+    if (new ProcessBuilder(command).inheritIO().start().waitFor() != 0) {
+      throw new IllegalStateException(String.join(" ", command) + " failed");
+    }
+  }
+
+  /** Sends a signal, such as {@code STOP}. Not every system has {@code kill} outside the shell. */
+  static void signal(String name, long pid) throws IOException, InterruptedException {
+    run("sh", "-c", "kill -s " + name + " " + pid);
   }
 
   static String address(Target node) {
@@ -99,8 +133,10 @@ class LocalSite implements AutoCloseable {
     command.command().addAll(arguments);
     command.environment().putAll(S3Server.CREDENTIALS);
     command.environment().put("HERALD_CLUSTER_SECRET", secret);
-    processes.add(command.redirectOutput(directory.resolve(name + ".log").toFile()).start());
-    return processes.get(processes.size() - 1);
+    command.environment().putAll(environment);
+    command.redirectOutput(Redirect.appendTo(directory.resolve(name + ".log").toFile()));
+    processes.put(name, command.start());
+    return processes.get(name);
   }
 
   void await(String what, Await.Probe<Boolean, Exception> condition) throws Exception {
@@ -111,7 +147,7 @@ class LocalSite implements AutoCloseable {
       throws Exception {
     for (long start = System.nanoTime(); !condition.get(); Await.pass(Duration.ofMillis(100))) {
       if (System.nanoTime() - start > limit.toNanos()
-          || !processes.stream().allMatch(Process::isAlive)) {
+          || !processes.values().stream().allMatch(Process::isAlive)) {
         throw new IllegalStateException("waited in vain for " + what + "; see " + directory);
       }
     }
@@ -119,17 +155,27 @@ class LocalSite implements AutoCloseable {
 
   /** Sends an administrative request to the first node until it succeeds. */
   void change(String path) throws Exception {
-    await(path, () -> send("POST", address(nodes.get(0)), path).isPresent());
+    change(path, "");
+  }
+
+  void change(String path, String body) throws Exception {
+    await(path, () -> send("POST", address(nodes.get(0)), path, body).isPresent());
   }
 
   /** The body of a successful response; otherwise empty. */
   static Optional<String> send(String method, String address, String path)
       throws InterruptedException {
+    return send(method, address, path, "");
+  }
+
+  private static Optional<String> send(String method, String address, String path, String body)
+      throws InterruptedException {
     var request = HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(LIMIT);
     try {
       var response =
           HTTP.send(
-              request.method(method, BodyPublishers.noBody()).build(), BodyHandlers.ofString());
+              request.method(method, BodyPublishers.ofString(body)).build(),
+              BodyHandlers.ofString());
       return Optional.of(response.body()).filter(any -> response.statusCode() == 200);
     } catch (IOException notYet) {
       return Optional.empty();
@@ -142,6 +188,6 @@ class LocalSite implements AutoCloseable {
 
   @Override
   public void close() {
-    processes.forEach(process -> process.destroyForcibly().onExit().join());
+    processes.values().forEach(process -> process.destroyForcibly().onExit().join());
   }
 }
