@@ -24,6 +24,8 @@ import java.util.function.Supplier;
  * @param replication the store's Raft groups; empty unless the store is replicated
  * @param restoredMillis time of the last restore from a backup, since the epoch; 0 = never. A new
  *     replica learns this time before it leads a shard
+ * @param copiedMillis when this node's files were last found to be a copy; 0 = never. Partitions
+ *     treat that as a restore. The archive keeps its owner, because the files may only have moved
  * @param trouble the last failure, or empty if the store is healthy
  * @param archive the object store for sealed segments; empty without {@code --archive}
  */
@@ -36,6 +38,7 @@ public record BrokerStore(
     Leadership leadership,
     Optional<RaftGroups> replication,
     LongSupplier restoredMillis,
+    long copiedMillis,
     Supplier<Optional<String>> trouble,
     Optional<SegmentArchive> archive) {
 

@@ -242,7 +242,7 @@ public final class LocalBroker implements Broker {
         listener,
         knownChannels,
         loops.count(),
-        store.restoredMillis());
+        () -> Math.max(store.restoredMillis().getAsLong(), store.copiedMillis()));
   }
 
   private NodeArchive nodeArchive(SegmentArchive objects) {

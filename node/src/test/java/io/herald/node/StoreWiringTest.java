@@ -190,6 +190,7 @@ class StoreWiringTest {
         store.leadership(),
         Optional.of(groups),
         store.restoredMillis(),
+        store.copiedMillis(),
         store.trouble(),
         store.archive());
   }

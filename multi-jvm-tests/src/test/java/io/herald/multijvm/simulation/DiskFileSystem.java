@@ -272,6 +272,7 @@ final class DiskFileSystem extends FileSystem {
       return switch (names) {
         case "unix:dev" -> Map.of("dev", 1L);
         case "unix:ino" -> Map.of("ino", node.inode);
+        case "unix:ctime" -> Map.of("ctime", FileTime.fromMillis(node.modifiedMillis));
         default -> throw new UnsupportedOperationException(names);
       };
     }

@@ -41,7 +41,8 @@ record StoredData(Duration clockOffset) {
   private static final String WRITTEN_AT = "written-at";
 
   /** These files contain a host name or a path. A node creates them again. */
-  private static final Set<String> OMITTED = Set.of("in_use.lock", "archive", "archive-claim");
+  private static final Set<String> OMITTED =
+      Set.of("in_use.lock", "archive", "archive-claim", "copy-check");
 
   /** These text files need their path. In an archive, {@link #DIRECTORY} stands for its start. */
   private static final Set<String> RELOCATED = Set.of("herald-import", "positions");

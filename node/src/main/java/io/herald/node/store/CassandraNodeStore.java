@@ -128,6 +128,7 @@ public final class CassandraNodeStore implements NodeStore {
         leases.open(system),
         Optional.empty(),
         () -> restoredMillis,
+        0,
         this::unhealthyBecause,
         Optional.empty());
   }

@@ -16,6 +16,7 @@ import io.herald.persistence.SealedSegments;
 import io.herald.persistence.archive.ArchiveOwner;
 import io.herald.persistence.archive.SegmentArchive;
 import io.herald.persistence.backup.BackupSource;
+import io.herald.persistence.journal.CopyCheck;
 import io.herald.persistence.journal.DataDirectory;
 import io.herald.persistence.journal.DiskSpace;
 import io.herald.persistence.journal.EmbeddedReadJournal;
@@ -102,6 +103,7 @@ final class EmbeddedNodeStore implements NodeStore {
         leadership,
         replicas.map(all -> all),
         () -> Math.max(restoredMillis, replicas.map(ReplicationService::restoredMillis).orElse(0L)),
+        CopyCheck.run(store.dataDirectory().path()),
         () -> {
           StoreHealth health = store.health();
           return replicas

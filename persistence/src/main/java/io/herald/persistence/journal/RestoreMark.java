@@ -20,9 +20,9 @@ import java.util.Optional;
 
 /**
  * The file {@code DIR/restored}, whose modification time is the time at which the store was
- * restored from a backup or a replica. Herald's commands create it. After restoring by any other
- * means, the operator must create it, because a node cannot distinguish a restore from a restart.
- * The file stays after a start; each partition records that it has handled the restore.
+ * restored from a backup or a replica. Herald's commands create it. The operator must create it
+ * after restoring a disk snapshot, which {@link CopyCheck} cannot distinguish from a restart. The
+ * file stays after a start; each partition records that it has handled the restore.
  *
  * <p>The file contains the ID of the backup point for as long as the store has exactly that point's
  * data, and is empty otherwise. Directories with the same point can bootstrap a cluster together. A

@@ -68,6 +68,8 @@ class LaterFormatTest {
                 "clock",
                 "cluster-address",
                 "cluster-members",
+                "copy-check",
+                "copy-stamp",
                 "history/id",
                 "history/00000000000000ab/hour-10",
                 "nsqd-import",
