@@ -10,6 +10,7 @@ import io.herald.testkit.Await;
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -105,6 +106,22 @@ class FreezeTest {
     node.get("/ready");
     node.publish("t", "accepted");
     assertThat(node.text("/metrics")).contains("\nherald_site_frozen 0");
+  }
+
+  @Test
+  void anUnfreezeThatCannotBeStoredChangesNothing() throws Exception {
+    node.herald("cluster", "freeze");
+    node.post("/backup/stored?began=1"); // waits for the last write
+    Path obstacle = Files.createDirectory(directory.resolve("data/site-state.json.tmp"));
+
+    assertThat(node.post(503, "/cluster/unfreeze").toString()).contains("NOT_STORED");
+    node.publish(503, "t", "rejected");
+    Files.delete(obstacle);
+    node.post("/backup/stored?began=2"); // stores all that is pending
+    node.publish(503, "t", "rejected");
+
+    node.post("/cluster/unfreeze");
+    node.publish("t", "accepted");
   }
 
   private void expectRejections() throws Exception {

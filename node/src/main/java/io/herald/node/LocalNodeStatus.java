@@ -145,7 +145,8 @@ record LocalNodeStatus(
             int status =
                 switch (rejection.reason()) {
                   case CONFIRMATION_REQUIRED, PROMOTION_OVERRULED -> 409;
-                  case NOT_AVAILABLE, FREEZE_PENDING, UNFREEZE_PENDING -> 503;
+                  case NOT_AVAILABLE, NOT_STORED, FREEZE_PENDING -> 503;
+                  case OUTCOME_UNKNOWN, UNFREEZE_PENDING -> 504;
                 };
             throw new HttpError(status, rejection.reason().name(), rejection.getMessage());
           }

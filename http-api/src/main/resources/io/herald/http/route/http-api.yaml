@@ -924,14 +924,14 @@ nsqd:
       interval?: string How often a continuous backup stores a point, such as `5s`. Without it, the last known interval stays in effect.
     headers:
       Herald-Destination?: string 16 hexadecimal digits that identify the directory with the backup. The site remembers the last 16.
-    errors: {409: NO_BACKUP, 503: NOT_AVAILABLE}
+    errors: {409: NO_BACKUP, 504: OUTCOME_UNKNOWN}
   DELETE /backup/stored:
     id: forgetBackups
     tag: Node
     role: admin
     summary: Forget the time, the interval and the directories of the last backups
     description: This ends the warning and the alert after you have stopped making backups, or have replaced a continuous backup with daily ones. It deletes no backup.
-    errors: {409: NO_BACKUP, 503: NOT_AVAILABLE}
+    errors: {409: NO_BACKUP, 504: OUTCOME_UNKNOWN}
 
   GET /debug/pprof/: &diagnostics
     id: listDiagnostics
@@ -1077,10 +1077,10 @@ lookup:
     role: admin
     relayed: true
     summary: Resume a frozen site, or cancel its freeze
-    description: The response is 200 once all reachable nodes, which must be a majority, have resumed. The others resume when they return.
+    description: The response is 200 once all reachable nodes, which must be a majority, have resumed. The others resume when they return. After a 503, nothing has changed. After 504 `UNFREEZE_PENDING`, some nodes may have resumed; repeat the request until it succeeds.
     query:
       confirm?: boolean=false Proceed even if a standby has been promoted.
-    errors: {409: CANNOT_FREEZE CONFIRMATION_REQUIRED, 503: UNFREEZE_PENDING NOT_AVAILABLE}
+    errors: {409: CANNOT_FREEZE CONFIRMATION_REQUIRED, 503: NOT_AVAILABLE NOT_STORED, 504: UNFREEZE_PENDING}
   POST /cluster/remove:
     id: removeNode
     tag: Cluster

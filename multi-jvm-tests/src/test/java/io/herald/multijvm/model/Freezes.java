@@ -129,8 +129,7 @@ final class Freezes {
   }
 
   private static boolean mayHaveUnfrozen(Reply reply) {
-    return reply.outcome() != Call.Outcome.REJECTED
-        || reply.json().toString().contains("UNFREEZE_PENDING");
+    return reply.outcome() != Call.Outcome.REJECTED;
   }
 
   /** Ends any freeze. All nodes must run without faults, and no follower may freeze them again. */

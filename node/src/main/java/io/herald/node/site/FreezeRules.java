@@ -73,6 +73,8 @@ public record FreezeRules(
     /** Users see these names as error codes. */
     public enum Reason {
       NOT_AVAILABLE,
+      NOT_STORED,
+      OUTCOME_UNKNOWN,
       CONFIRMATION_REQUIRED,
       PROMOTION_OVERRULED,
       FREEZE_PENDING,

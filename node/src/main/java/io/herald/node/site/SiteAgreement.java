@@ -11,6 +11,7 @@ import io.herald.cluster.membership.SiteState.Report;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.config.Endpoint;
 import io.herald.http.response.ClusterResponse;
@@ -58,6 +59,8 @@ public final class SiteAgreement {
   private Map<Endpoint, Report> others = Map.of();
   private LocalBroker broker; // null until it has started
   private boolean isWorking;
+  private CompletableFuture<Void> lastTask = CompletableFuture.completedFuture(null);
+  private CompletableFuture<Void> lastUnfreeze = CompletableFuture.completedFuture(null);
   private boolean lacksFile; // only with replication, where a missing state is unknown
 
   public SiteAgreement(ActorSystem<?> system, Path directory, NodeStore store) throws IOException {
@@ -142,7 +145,7 @@ public final class SiteAgreement {
     return await(
         Reason.FREEZE_PENDING,
         "the freeze is not complete yet",
-        () -> rules().freezePending().or(alsoPending),
+        () -> unsaved(!lastUnfreeze.isDone()).or(() -> rules().freezePending()).or(alsoPending),
         0);
   }
 
@@ -152,13 +155,34 @@ public final class SiteAgreement {
     if (rejection.isPresent()) {
       return CompletableFuture.failedStage(rejection.get());
     }
-    update(SiteState::unfrozen);
-    long step = own.state().step();
+    SiteState next = own.state().unfrozen();
+    CompletableFuture<Void> written = inTurn(() -> writeAndApply(next));
+    lastUnfreeze = written;
     return await(
-        Reason.UNFREEZE_PENDING,
-        "the site is not completely unfrozen yet",
-        () -> rules().unfreezePending(step),
-        0);
+            Reason.UNFREEZE_PENDING,
+            "the site is not completely unfrozen yet",
+            () ->
+                written.isCompletedExceptionally()
+                    ? Optional.empty()
+                    : unsaved(!written.isDone()).or(() -> rules().unfreezePending(next.step())),
+            0)
+        .thenCompose(done -> written.thenApply(stored -> done));
+  }
+
+  /** Neither the broker nor another node learns of an unfreeze that the disk has rejected. */
+  private void writeAndApply(SiteState unfrozen) {
+    try { // work() then makes it durable, and retries that
+      DurableFile.replaceWithoutDirectorySync(
+          file, Json.fileContent(report().state().merge(unfrozen)));
+    } catch (IOException failure) {
+      throw new Rejection(
+          Reason.NOT_STORED,
+          "cannot write %s, so nothing was changed: %s"
+              .formatted(file, FileErrors.describe(failure)));
+    }
+    synchronized (this) {
+      update(state -> state.merge(unfrozen));
+    }
   }
 
   public synchronized CompletionStage<Done> backupStored(
@@ -176,7 +200,7 @@ public final class SiteAgreement {
     update(change);
     long version = own.state().backup().version();
     return await(
-        Reason.NOT_AVAILABLE,
+        Reason.OUTCOME_UNKNOWN,
         "the time of the backup is not stored yet",
         () -> unsaved(own.saved().backup().version() < version),
         0);
@@ -251,7 +275,7 @@ public final class SiteAgreement {
     log(before, own.state().phase());
     if (!isWorking && (own.hasWork() || (lacksFile && known.isDone()))) {
       isWorking = true;
-      system.dispatchers().lookup(DispatcherSelector.blocking()).execute(this::work);
+      startWork();
     }
   }
 
@@ -266,6 +290,17 @@ public final class SiteAgreement {
   }
 
   // ---- this node's part
+
+  /** Runs a task that writes the file, after the earlier ones. */
+  private synchronized CompletableFuture<Void> inTurn(Runnable task) {
+    var blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
+    lastTask = lastTask.exceptionally(reported -> null).thenRunAsync(task, blocking);
+    return lastTask;
+  }
+
+  private void startWork() {
+    var unused = inTurn(this::work);
+  }
 
   /** Stores and confirms the current state, or retries later. Blocks; calls do not overlap. */
   private void work() {
@@ -313,7 +348,7 @@ public final class SiteAgreement {
     own = own.checked(obstacle);
     if (obstacle.isPresent()) {
       var blocking = system.dispatchers().lookup(DispatcherSelector.blocking());
-      var unused = system.scheduler().scheduleOnce(POLL_INTERVAL, this::work, blocking);
+      var unused = system.scheduler().scheduleOnce(POLL_INTERVAL, this::startWork, blocking);
     } else {
       isWorking = false;
       update(same -> same);

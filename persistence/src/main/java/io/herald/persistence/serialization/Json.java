@@ -50,7 +50,12 @@ public final class Json {
 
   /** Atomically and durably replaces a file with a record and its {@link FileFormat}. */
   public static void writeFile(Path file, Object record) throws IOException {
-    DurableFile.replace(file, write(FileFormat.withVersion(MAPPER.valueToTree(record))));
+    DurableFile.replace(file, fileContent(record));
+  }
+
+  /** What {@link #writeFile} stores. */
+  public static byte[] fileContent(Object record) {
+    return write(FileFormat.withVersion(MAPPER.valueToTree(record)));
   }
 
   /** Reads what {@link #writeFile} has stored. Rejects the file of a later release. */
