@@ -9,6 +9,7 @@ import io.herald.common.file.FileSupport;
 import io.herald.common.file.PrivateFiles;
 import io.herald.common.format.FileFormat;
 import io.herald.persistence.archive.SegmentArchive.Listed;
+import io.herald.persistence.journal.FileErrors;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -135,7 +136,9 @@ final class DirectoryStore implements ObjectStore {
       Files.createLink(name, complete);
     } catch (FileSystemException existsOrHasNoLinks) {
       if (!FileStatus.exists(name)) {
-        Files.move(complete, name);
+        throw new IOException(
+            "cannot create a hard link: " + FileErrors.describe(existsOrHasNoLinks),
+            existsOrHasNoLinks);
       }
     }
   }

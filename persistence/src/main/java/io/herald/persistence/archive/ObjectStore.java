@@ -19,7 +19,10 @@ public interface ObjectStore {
   /** Stores an object atomically and durably, and verifies it against the digest. */
   void put(String key, Content content, Digest digest) throws IOException;
 
-  /** Like {@link #put}, but leaves an existing object as it is, even if two calls overlap. */
+  /**
+   * Like {@link #put}, but leaves an existing object as it is, even if two calls overlap. Fails
+   * without writing the object if the store cannot guarantee that.
+   */
   void putIfAbsent(String key, Content content, Digest digest) throws IOException;
 
   /** Reads a range of an object. The object is corrupt unless its size is {@code objectBytes}. */

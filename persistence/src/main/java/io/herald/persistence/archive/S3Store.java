@@ -1,10 +1,12 @@
 package io.herald.persistence.archive;
 
+import io.herald.cluster.runtime.RandomName;
 import io.herald.common.file.IoCallable;
 import io.herald.config.ArchiveSettings;
 import io.herald.config.ArchiveSettings.Bucket;
 import io.herald.persistence.archive.ArchiveException.Kind;
 import io.herald.persistence.archive.SegmentArchive.Listed;
+import java.io.ByteArrayInputStream;
 import java.io.EOFException;
 import java.io.FilterInputStream;
 import java.io.IOException;
@@ -16,6 +18,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
 import software.amazon.awssdk.core.ResponseInputStream;
 import software.amazon.awssdk.core.checksums.RequestChecksumCalculation;
@@ -43,9 +47,10 @@ import software.amazon.awssdk.services.s3.model.ServerSideEncryption;
 
 /** Objects in an S3 bucket. A node without a bucket never loads this class or the AWS SDK. */
 final class S3Store implements ObjectStore {
+  private static final Logger LOG = LoggerFactory.getLogger(S3Store.class);
+
   private static final int FORBIDDEN = 403;
   private static final int PRECONDITION_FAILED = 412;
-  private static final int NOT_IMPLEMENTED = 501;
   private static final int RANGE_NOT_SATISFIABLE = 416;
 
   private final ArchiveSettings settings;
@@ -109,16 +114,34 @@ final class S3Store implements ObjectStore {
     put(key, content, digest, null);
   }
 
-  /** Servers without conditional writes ignore the condition, or reject it as not implemented. */
+  /** Some servers ignore the condition, so this first tries to overwrite a test object. */
   @Override
   public void putIfAbsent(String key, Content content, Digest digest) throws IOException {
+    String test = RandomName.of(key + "-test-");
+    Content first = () -> new ByteArrayInputStream(new byte[1]);
+    Content second = () -> new ByteArrayInputStream(new byte[2]);
+    put(test, first, Digest.of(first));
+    try {
+      putConditionally(test, second, Digest.of(second));
+      if (storedBytes(test) != 1) {
+        throw new IOException("the server ignores conditional writes (If-None-Match)");
+      }
+    } finally {
+      try {
+        delete(test);
+      } catch (IOException failure) { // the credentials need not allow it
+        LOG.debug("Cannot delete {}", test, failure);
+      }
+    }
+    putConditionally(key, content, digest);
+  }
+
+  private void putConditionally(String key, Content content, Digest digest) throws IOException {
     try {
       put(key, content, digest, "*");
     } catch (IOException failure) {
       int status = failure.getCause() instanceof S3Exception error ? error.statusCode() : 0;
-      if (status == NOT_IMPLEMENTED) {
-        put(key, content, digest);
-      } else if (status != PRECONDITION_FAILED && !wasCutOffByExisting(key, failure)) {
+      if (status != PRECONDITION_FAILED && !wasCutOffByExisting(key, failure)) {
         throw failure;
       }
     }

@@ -46,6 +46,9 @@ public final class Destination implements AutoCloseable {
   private static final String RESERVE = "state/reserve";
   private static final int RESERVE_BYTES = 256 << 10;
   private static final int PROMOTION_ATTEMPTS = 3;
+  private static final String WITHOUT_PROMOTION =
+      ". A promotion needs a conditional write. To switch over without one, freeze or stop the"
+          + " original site yourself, and restore each directory with the same --at";
 
   private final Bucket bucket;
   private volatile boolean hasReserve;
@@ -261,7 +264,7 @@ public final class Destination implements AutoCloseable {
         break;
       } catch (Bucket.WriteException failure) { // S3 also fails one of two overlapping writes
         if (attempt == PROMOTION_ATTEMPTS) {
-          throw failure;
+          throw new IOException(failure.getMessage() + WITHOUT_PROMOTION, failure);
         }
         releaseReserve();
       }

@@ -26,13 +26,16 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** How requests reach an S3 server: their encoding, TLS and proxies. */
@@ -160,6 +163,44 @@ class S3TransportTest {
         .isEqualTo(isChunked ? "aws-chunked" : null);
     assertThat(headers.get().getFirst("Transfer-Encoding")).isNull();
     assertThat(headers.get().getFirst("X-Amz-Trailer")).isNull();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"200, ignores conditional writes", "501, HTTP 501"})
+  void aServerWithoutConditionalWritesGetsNoObject(int conditionalStatus, String reason)
+      throws Exception {
+    Map<String, Integer> sizes = new ConcurrentHashMap<>();
+    var server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+    server.createContext(
+        "/",
+        exchange -> {
+          String key = exchange.getRequestURI().getPath();
+          int bytes = exchange.getRequestBody().readAllBytes().length;
+          int status =
+              exchange.getRequestHeaders().containsKey("If-None-Match") ? conditionalStatus : 200;
+          switch (exchange.getRequestMethod()) {
+            case "PUT" ->
+                sizes.compute(key, (any, old) -> status == 200 ? Integer.valueOf(bytes) : old);
+            case "DELETE" -> sizes.remove(key);
+            default -> exchange.getResponseHeaders().set("Content-Length", "" + sizes.get(key));
+          }
+          exchange.sendResponseHeaders(status, -1);
+          exchange.close();
+        });
+    ObjectStore store =
+        open(
+            "--archive=s3://bucket",
+            "--archive-endpoint=http://127.0.0.1:" + server.getAddress().getPort(),
+            "--archive-chunked-encoding=false");
+    server.start();
+    try {
+      assertThatThrownBy(() -> store.putIfAbsent("key", CONTENT, Digest.of(CONTENT)))
+          .hasMessageContaining(reason);
+    } finally {
+      server.stop(0);
+    }
+
+    assertThat(sizes).isEmpty();
   }
 
   private static long bytesChargedForDeniedUpload(ObjectStore store) {
