@@ -119,15 +119,11 @@ final class ClusterRoutes {
 
   private static CompletionStage<Done> drain(Exchange exchange, NodeStatus node) {
     Optional<String> until = exchange.query().find("until");
-    if (until.isEmpty()) {
-      node.drain();
-    } else if (until.get().equals("empty")) {
-      node.drainUntilEmpty();
-    } else {
+    if (until.isPresent() && !until.get().equals("empty")) {
       throw HttpError.invalid(
           "until: the only valid value is 'empty', which waits until no messages are left");
     }
-    return completedFuture(Done.getInstance());
+    return node.drain(until.isPresent(), exchange.query().isTrue("confirm"));
   }
 
   private static CompletionStage<RemovalProgress> remove(Exchange exchange, NodeStatus node) {

@@ -124,14 +124,14 @@ public interface NodeStatus {
   /** The store, as an import sees it. */
   ImportService.Store store();
 
-  /** Starts the same shutdown as SIGTERM and returns immediately. */
-  void drain();
-
   /**
-   * Rejects publishes and starts the shutdown once consumers have finished all messages. Returns
-   * immediately. Calling {@link #drain} cuts the wait short.
+   * Starts the same shutdown as SIGTERM, without waiting for it. Fails with an HttpError if that
+   * would make a shared store unavailable, unless the request is confirmed.
+   *
+   * @param untilEmpty whether to reject publishes and wait until consumers have finished all
+   *     messages. A later call without it cuts the wait short
    */
-  void drainUntilEmpty();
+  CompletionStage<Done> drain(boolean untilEmpty, boolean isConfirmed);
 
   /**
    * The outcome of a health check.

@@ -155,12 +155,8 @@ final class FixedStatus implements NodeStatus {
   }
 
   @Override
-  public void drain() {
-    drains.incrementAndGet();
-  }
-
-  @Override
-  public void drainUntilEmpty() {
-    drainsUntilEmpty.incrementAndGet();
+  public CompletionStage<Done> drain(boolean untilEmpty, boolean isConfirmed) {
+    (untilEmpty ? drainsUntilEmpty : drains).incrementAndGet();
+    return freeze();
   }
 }

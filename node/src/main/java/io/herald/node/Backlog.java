@@ -37,6 +37,7 @@ final class Backlog {
   private final ActorSystem<?> system;
   private final LocalBroker broker;
   private final BooleanSupplier hasSuccessor;
+  private final BooleanSupplier isNeededForQuorum;
   private final Runnable whenFinished;
   private final AtomicBoolean isAwaited = new AtomicBoolean();
   private final LogLimit waitingLog = new LogLimit(LOG_INTERVAL);
@@ -47,10 +48,12 @@ final class Backlog {
       ActorSystem<?> system,
       LocalBroker broker,
       BooleanSupplier hasSuccessor,
+      BooleanSupplier isNeededForQuorum,
       Runnable whenFinished) {
     this.system = system;
     this.broker = broker;
     this.hasSuccessor = hasSuccessor;
+    this.isNeededForQuorum = isNeededForQuorum;
     this.whenFinished = whenFinished;
   }
 
@@ -73,7 +76,9 @@ final class Backlog {
   }
 
   private void poll() {
-    if (hasSuccessor.getAsBoolean()) {
+    if (hasSuccessor.getAsBoolean() && isNeededForQuorum.getAsBoolean()) {
+      polled(false); // stopping now would take the quorum that a returning node has restored
+    } else if (hasSuccessor.getAsBoolean()) {
       whenFinished.run();
     } else if (broker.stats().unfinished().isEmpty()) {
       var unused = awaitTopics().whenComplete((done, failure) -> polled(failure == null));

@@ -3,6 +3,7 @@ package io.herald.node;
 import akka.Done;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
+import io.herald.broker.request.DiscardPolicy;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.Membership;
@@ -203,6 +204,49 @@ final class ClusterAdmin {
       return "lost";
     }
     return node.isReachable() ? "up" : "unreachable";
+  }
+
+  /**
+   * Fails if stopping this node would cause an outage that is not confirmed. The node announces its
+   * stop before it asks the others, so two overlapping drains cannot each count on the other node.
+   */
+  CompletionStage<Done> permitStop(boolean isConfirmed) {
+    replicas.ifPresent(ReplicationService::announceStop);
+    CompletionStage<Optional<String>> unconfirmed =
+        isConfirmed ? CompletableFuture.completedStage(Optional.empty()) : outageWithoutSelf();
+    return unconfirmed
+        .thenApply(
+            outage -> {
+              if (outage.isPresent()) {
+                throw new HttpError(
+                    409, "CONFIRMATION_REQUIRED", outage.get() + DiscardPolicy.UNCONFIRMED);
+              }
+              return Done.getInstance();
+            })
+        .whenComplete(
+            (done, failure) ->
+                replicas
+                    .filter(any -> failure != null)
+                    .ifPresent(ReplicationService::withdrawStop));
+  }
+
+  private CompletionStage<Optional<String>> outageWithoutSelf() {
+    if (replicas.isPresent()) {
+      return replicas
+          .get()
+          .stayingNodes()
+          .thenApply(
+              nodes -> describe().outageWithoutSelf(it -> nodes.contains(Endpoint.parse(it))));
+    }
+    return CompletableFuture.completedStage(
+        Optional.of(
+                "this node reaches no other node, so stopping it would make all topics unavailable")
+            .filter(any -> settings.store().store().isShared() && view.reachable().isEmpty()));
+  }
+
+  /** Whether one of this node's Raft groups has no quorum without it, as far as it knows. */
+  boolean isNeededForQuorum() {
+    return !describe().groupsThatNeedSelf(any -> true).isEmpty();
   }
 
   CompletionStage<RemovalProgress> remove(String node) {

@@ -165,12 +165,13 @@ record LocalNodeStatus(
   }
 
   @Override
-  public void drain() {
-    end.run();
-  }
-
-  @Override
-  public void drainUntilEmpty() {
-    endWhenEmpty.run();
+  public CompletionStage<Done> drain(boolean untilEmpty, boolean isConfirmed) {
+    return admin
+        .permitStop(isConfirmed)
+        .thenApply(
+            permitted -> {
+              (untilEmpty ? endWhenEmpty : end).run();
+              return permitted;
+            });
   }
 }

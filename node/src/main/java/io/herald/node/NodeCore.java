@@ -225,7 +225,10 @@ public final class NodeCore {
   }
 
   private LocalNodeStatus newStatus() {
-    var backlog = new Backlog(system, broker, this::hasSuccessor, shutdown::request);
+    ClusterAdmin admin = startAdmin();
+    var backlog =
+        new Backlog(
+            system, broker, this::hasSuccessor, admin::isNeededForQuorum, shutdown::request);
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
             "start",
@@ -248,7 +251,7 @@ public final class NodeCore {
         NodeActors.of(system),
         readiness,
         publishing,
-        startAdmin(),
+        admin,
         site,
         shutdown::request,
         backlog::await,
@@ -319,6 +322,7 @@ public final class NodeCore {
   private void drain() {
     Duration limit = settings.broker().drainTimeout();
     LOG.info("Stopping within {}", GoDuration.format(stopLimit()));
+    store.replication().ifPresent(ReplicationService::announceStop);
     if (hasSuccessor()) {
       var unused = endsWithin(limit.dividedBy(2), broker.prepareHandOff());
     }

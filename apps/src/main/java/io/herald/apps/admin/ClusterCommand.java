@@ -24,7 +24,7 @@ import picocli.CommandLine.Parameters;
 
 @Command(
     name = "cluster",
-    description = "Manage a cluster: local, status, remove, recover, freeze, unfreeze.")
+    description = "Manage a cluster: local, status, drain, remove, recover, freeze, unfreeze.")
 public final class ClusterCommand extends CommandGroup {
   private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -104,15 +104,47 @@ public final class ClusterCommand extends CommandGroup {
       repeatWhilePending(
           server.client(), RequestTarget.of("/cluster/unfreeze").with("confirm", isConfirmed));
     } catch (NodeException failure) {
-      throw failure.needsConfirmation()
-          ? new NodeException(
-              failure
-                  .getMessage()
-                  .replace(
-                      DiscardPolicy.UNCONFIRMED, "; nothing was changed. To proceed, add --yes"))
-          : failure;
+      throw suggestingYes(failure);
     }
     out.println("The site accepts publishes and delivers messages.");
+  }
+
+  private static NodeException suggestingYes(NodeException failure) {
+    String advice = "; nothing was changed. To proceed, add --yes";
+    return failure.needsConfirmation()
+        ? new NodeException(failure.getMessage().replace(DiscardPolicy.UNCONFIRMED, advice))
+        : failure;
+  }
+
+  @Command(
+      name = "drain",
+      description = {
+        "Drain the node that --server names, and stop it.",
+        "If that would cost a Raft group its quorum, or stop the last node on Cassandra, this"
+            + " command says so and changes nothing."
+      })
+  void drain(
+      @Mixin HttpOptions server,
+      @Option(
+              names = "--until-empty",
+              description =
+                  "Wait until consumers have finished the messages that only this node has.")
+          boolean untilEmpty,
+      @Option(names = "--yes", description = "Proceed even if topics become unavailable.")
+          boolean isConfirmed)
+      throws NodeException {
+    NodeClient client = server.client();
+    server.require(server.server().servers().size() == 1, "--server: name only the node to drain");
+    try {
+      var unused =
+          client.change(
+              RequestTarget.of("/cluster/drain")
+                  .with("until", untilEmpty ? "empty" : null)
+                  .with("confirm", isConfirmed ? true : null));
+    } catch (NodeException failure) {
+      throw suggestingYes(failure);
+    }
+    out.println("Node " + client.node() + " is draining and will then stop.");
   }
 
   /** The node waits a few seconds before it reports what is pending, so this needs no delay. */

@@ -33,6 +33,41 @@ class ClusterTextTest {
   }
 
   @Test
+  void stoppingANodeIsAnOutageOnlyForTheGroupsThatLoseTheirQuorum() {
+    ClusterResponse cluster =
+        cluster(
+            "abcdEF",
+            List.of(),
+            group(0, "abc"),
+            group(1, "abE"),
+            group(2, "bcE"),
+            group(3, "aEF"));
+
+    assertThat(cluster.outageWithoutSelf(any -> true).orElseThrow())
+        .contains("node a would leave Raft group 1 without a quorum", "topics");
+    assertThat(cluster.groupsThatNeedSelf(any -> true))
+        .extracting(GroupResponse::number)
+        .containsExactly(1, 3);
+  }
+
+  @Test
+  void aNodeThatIsStoppingOrCutOffDoesNotKeepTheQuorum() {
+    ClusterResponse healthy = cluster("abc", List.of(), group(0, "abc"));
+
+    assertThat(healthy.outageWithoutSelf(any -> true)).isEmpty();
+    assertThat(healthy.outageWithoutSelf("b:1"::equals).orElseThrow())
+        .contains("No node could be added");
+    assertThat(
+            cluster("abc", List.of(), cut(group(1, "abc"), "b", "c"))
+                .outageWithoutSelf(any -> true))
+        .isPresent();
+    assertThat(
+            cluster("abc", List.of(), cut(group(1, "abc"), "a", "c"))
+                .outageWithoutSelf(any -> true))
+        .isEmpty();
+  }
+
+  @Test
   void theFailuresThatAGroupToleratesDependOnItsNumberOfVoters() {
     ClusterResponse cluster =
         cluster("abcdE", List.of(), group(0, "abcdE"), group(1, "abcE"), group(2, "abcd"));

@@ -132,11 +132,14 @@ const groupTable = data => html`<h2>Raft groups</h2><div class="scroll"><table a
 
 export const drain = name => ask({
   title: `Stop node ${nodeName(name)}`,
-  text: 'The node stops accepting messages and shuts down. Its clients move to other nodes.',
+  text: 'The node stops accepting messages and shuts down. Its clients are disconnected, and messages that only this node has are unavailable until it runs again.',
   fields: html`<label><input type="checkbox" name="until" value="empty" checked> First wait until consumers have finished all its messages</label>`,
   action: 'Drain and stop',
   dangerous: nodeName(name),
-  run: async ({until}) => ({outcome: await change('cluster/drain', {node: name, until}), text: `Node ${nodeName(name)} is draining and will then stop.`})
+  run: async ({until}) => ({
+    outcome: await change('cluster/drain', {node: name, until}, {}, {title: 'This would cause an outage', action: 'Stop anyway', dangerous: 'outage'}),
+    text: `Node ${nodeName(name)} is draining and will then stop.`
+  })
 });
 
 function remove(member, stored) {

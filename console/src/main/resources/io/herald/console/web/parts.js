@@ -168,8 +168,12 @@ const running = new Set();
 /** Two of these at once could both publish the same message, even if they select messages differently. */
 const ONE_PER_CHANNEL = ['channel/redrive', 'channel/replay'];
 
-/** Applies a change on all affected nodes through the given endpoint, after confirmation if the nodes ask for one. */
-export async function change(endpoint, parameters, options) {
+/**
+ * Applies a change on all affected nodes through the given endpoint, after confirmation if the nodes ask for one.
+ *
+ * @param dialog the wording of that confirmation, unless it is about discarding messages
+ */
+export async function change(endpoint, parameters, options, dialog) {
   const {topic, channel, dry_run} = parameters;
   const key = `${endpoint}?${query(ONE_PER_CHANNEL.includes(endpoint) ? {topic, channel, dry_run} : parameters)}`;
   if (running.has(key)) throw new Error('The previous request is still running.');
@@ -183,7 +187,8 @@ export async function change(endpoint, parameters, options) {
       title: 'Discard unfinished messages',
       text: asSentence(rejection.message.replace(/; nothing was changed.*/, '')),
       action: 'Discard',
-      dangerous: channel ?? topic
+      dangerous: channel ?? topic,
+      ...dialog
     });
     return await send({confirm: true});
   } finally {

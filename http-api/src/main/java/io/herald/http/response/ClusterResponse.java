@@ -18,6 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.IntFunction;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -357,6 +358,44 @@ public record ClusterResponse(
   /** How many more of the group's voters can fail; negative without a quorum that is in sync. */
   private int spareReplicas(GroupResponse group) {
     return VoterLinks.of(group.replicas()).failuresTolerated(address -> isInSync(address, group));
+  }
+
+  /**
+   * The groups in which the responding node votes, and whose other voters are no quorum that is in
+   * sync.
+   *
+   * @param stays whether the node at a cluster address will keep running
+   */
+  public List<GroupResponse> groupsThatNeedSelf(Predicate<String> stays) {
+    return groups.stream()
+        .filter(group -> group.voters().stream().anyMatch(voter -> voter.address().equals(self)))
+        .filter(
+            group ->
+                VoterLinks.of(group.replicas())
+                        .failuresTolerated(
+                            it -> !it.equals(self) && stays.test(it) && isInSync(it, group))
+                    < 0)
+        .toList();
+  }
+
+  /** The outage that stopping the responding node would cause; empty if it causes no new one. */
+  public Optional<String> outageWithoutSelf(Predicate<String> stays) {
+    List<GroupResponse> lost =
+        groupsThatNeedSelf(stays).stream()
+            .filter(group -> VoterLinks.of(group.replicas()).failuresTolerated(any -> true) >= 0)
+            .toList();
+    String text =
+        "stopping node %s would leave %s without a quorum, because other replicas are down,"
+            + " stopping, cut off or behind. %s until those replicas are back";
+    return Optional.of(
+            text.formatted(
+                nameOf(self),
+                (lost.size() == 1 ? "Raft group " : "Raft groups ")
+                    + String.join(", ", lost.stream().map(group -> "" + group.number()).toList()),
+                lost.stream().anyMatch(GroupResponse::hasMessages)
+                    ? "All topics stored there would be unavailable"
+                    : "No node could be added, removed or repaired"))
+        .filter(any -> !lost.isEmpty());
   }
 
   /** Names the running nodes that share a group and cannot reach each other. */

@@ -1058,7 +1058,11 @@ lookup:
     role: admin
     relayed: true
     summary: Drain this node and stop it
-    query: {'until?': enum(empty) Wait until consumers have finished all its messages.}
+    description: A drain that would leave a Raft group without a quorum, or stop the last node on Cassandra, gets 409 with the reason unless it is confirmed.
+    query:
+      until?: enum(empty) Wait until consumers have finished all its messages, unless other nodes can take them over.
+      confirm?: boolean=false Proceed even if topics become unavailable.
+    errors: {409: CONFIRMATION_REQUIRED}
   POST /cluster/freeze:
     id: freezeSite
     tag: Cluster

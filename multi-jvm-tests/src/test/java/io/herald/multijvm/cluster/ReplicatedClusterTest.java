@@ -196,6 +196,7 @@ class ReplicatedClusterTest {
 
   private void failOver() throws Exception {
     first.kill9();
+    expectDrainsToNeedConfirmation();
     publish(second, "the first node is gone");
     assertThat(second.dataPath().resolve("journal").toFile().list())
         .as("a restore begins a segment, but a new leader continues the open one")
@@ -206,6 +207,15 @@ class ReplicatedClusterTest {
         LIMIT,
         () -> stats(List.of(second, third)),
         found -> found.size() == 1 && found.get(0).path("message_count").asInt() >= 3 * MESSAGES);
+  }
+
+  /** The nodes need not have noticed yet that the first one is gone. */
+  private void expectDrainsToNeedConfirmation() throws Exception {
+    HttpProbe.Response drain = second.http.post("/cluster/drain?until=empty");
+    assertThat(drain.text()).contains("CONFIRMATION_REQUIRED", "without a quorum");
+    assertThat(drain.status()).isEqualTo(409);
+    assertThat(HeraldTool.result("cluster", "drain", "--server=" + text(third.api)).output())
+        .contains("without a quorum", "add --yes");
   }
 
   /** The entries for the main topic among those that these nodes list. */

@@ -58,6 +58,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -103,6 +104,7 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   private final ArchiveExchange archives;
   private final LinkReadiness links;
   private final StartupProgress startup;
+  private final AtomicInteger stops = new AtomicInteger();
   private volatile Components components; // null until start() has checked the disk
 
   public ReplicationService(ReplicaSettings settings, RaftNode raft) {
@@ -242,7 +244,8 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
           contacts,
           archives,
           startup,
-          exchange);
+          exchange,
+          () -> stops.get() > 0);
     }
 
     private OperatorRequests newOperatorRequests() {
@@ -463,6 +466,29 @@ public final class ReplicationService implements Replication, RaftGroups, AutoCl
   /** Cancels a node's removal. Fails with an IllegalStateException if the node has already left. */
   public CompletionStage<RaftMember> cancelRemoval(Endpoint node) {
     return onceAdmitted(() -> components.requests.cancelRemoval(node));
+  }
+
+  /**
+   * Keeps other nodes from counting on this one in {@link #stayingNodes}, until it is withdrawn.
+   */
+  public void announceStop() {
+    stops.incrementAndGet();
+  }
+
+  public void withdrawStop() {
+    stops.decrementAndGet();
+  }
+
+  /** Asks the other nodes now, for up to 3 s, and returns those that work and are not stopping. */
+  public CompletionStage<Set<Endpoint>> stayingNodes() {
+    return calls.async(
+        () -> {
+          Map<Endpoint, NodeStatus> others =
+              components == null ? Map.of() : components.statuses.fetch(registeredNodes());
+          return others.keySet().stream()
+              .filter(node -> others.get(node).stays())
+              .collect(Collectors.toSet());
+        });
   }
 
   private <T> CompletionStage<T> onceAdmitted(IoCallable<T> request) {

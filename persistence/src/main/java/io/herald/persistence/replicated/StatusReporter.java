@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -41,6 +42,7 @@ final class StatusReporter {
   private final RaftLeadership leadership;
   private final PeerStatuses statuses;
   private final DiskSpace space;
+  private final BooleanSupplier isStopping;
   private volatile Optional<DiskStatus> diskStatus = Optional.empty(); // as last measured
 
   StatusReporter(
@@ -55,7 +57,9 @@ final class StatusReporter {
       Contacts contacts,
       ArchiveExchange archives,
       StartupProgress startup,
-      StatusExchange exchange) {
+      StatusExchange exchange,
+      BooleanSupplier isStopping) {
+    this.isStopping = isStopping;
     this.disk = disk;
     this.health = health;
     this.contacts = contacts;
@@ -113,7 +117,8 @@ final class StatusReporter {
         contacts.unstable(),
         own.proof(),
         own.id(),
-        numbers(LocalReplica::hasSuspectTail));
+        numbers(LocalReplica::hasSuspectTail),
+        isStopping.getAsBoolean());
   }
 
   private Set<Integer> numbers(Predicate<LocalReplica> which) {

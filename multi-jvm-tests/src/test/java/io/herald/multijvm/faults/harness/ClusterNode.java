@@ -186,7 +186,9 @@ public final class ClusterNode implements AutoCloseable {
   public void drain() throws Exception {
     isLeaving = true;
     stoppedByTest.add(process);
-    lookup().post("/cluster/drain");
+    if (lookup().post("/cluster/drain").status() == 409) { // earlier releases reject the parameter
+      lookup().post("/cluster/drain?confirm=true");
+    }
     awaitPeace();
   }
 

@@ -51,6 +51,7 @@ public record NodeStatus(
    * @param archiveId the ID of the archive that the node last read; 0 if it has read none
    * @param suspectTails the groups whose Raft log on this node may have lost its last entries. Such
    *     a replica votes only once all members have reported their logs
+   * @param stopping whether the node is stopping, or has been asked to drain
    */
   public record Activity(
       Map<Integer, KnownLeader> leaders,
@@ -58,14 +59,22 @@ public record NodeStatus(
       Set<Endpoint> unstable,
       String archiveProof,
       int archiveId,
-      Set<Integer> suspectTails) {
+      Set<Integer> suspectTails,
+      boolean stopping) {
     static final Activity NONE =
-        new Activity(Map.of(), NodeHealth.INITIAL, Set.of(), "", 0, Set.of());
+        new Activity(Map.of(), NodeHealth.INITIAL, Set.of(), "", 0, Set.of(), false);
   }
 
   /** Whether the node responds, but does not replicate. */
   public boolean isDown() {
     return activity.health().condition().isDown();
+  }
+
+  /**
+   * Whether the node works and is not stopping. Release 1.1 reports a stop only as its condition.
+   */
+  public boolean stays() {
+    return !activity.stopping() && activity.health().condition().canLead();
   }
 
   /** The node's health as a member of a group, which includes damage to that replica. */

@@ -165,7 +165,7 @@ final class SurveyedCluster {
     var health =
         new NodeHealth(NodeHealth.Condition.HEALTHY, "", NodeHealth.INITIAL.disk(), contacts);
     return new NodeStatus.Activity(
-        leaders, health, Set.of(), "", archives.getOrDefault(self, 0), Set.of());
+        leaders, health, Set.of(), "", archives.getOrDefault(self, 0), Set.of(), false);
   }
 
   /** Runs one round of the controller. */
