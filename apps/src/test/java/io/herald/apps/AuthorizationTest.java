@@ -46,6 +46,8 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.aggregator.ArgumentsAccessor;
+import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -469,14 +471,39 @@ class AuthorizationTest {
     }
   }
 
-  private static void overTcp(String caller, String line) throws IOException {
+  @ParameterizedTest(name = "{0}")
+  @CsvFileSource(resources = MatrixCommand.FILE, delimiter = '|')
+  void aCommandRequiresItsRole(ArgumentsAccessor row) throws Exception {
+    String topic = MatrixCommand.topicFor(row.getString(0));
+    byte[] command = MatrixCommand.bytes(row.getString(0).replace(" TOPIC", " " + topic));
+    String role = String.valueOf(row.getString(2));
+    declare("root", topic, "");
+    assertThat(replyTo("", command)).startsWith("E_AUTH_FIRST");
+    for (String caller : List.of("reader", "shop", "consumer", "worker", "root")) {
+      boolean isAllowed =
+          switch (caller) {
+            case "consumer" -> role.equals("consume");
+            case "worker" -> role.matches("publish|consume");
+            default -> caller.equals("root");
+          };
+      assertThat(replyTo(caller, command))
+          .as(caller)
+          .startsWith(isAllowed ? "OK" : "E_UNAUTHORIZED");
+    }
+  }
+
+  private static String replyTo(String caller, byte[] command) throws IOException {
     try (NsqConnection client = node.connection().readTimeout(NodeUnderTest.TIMEOUT)) {
       if (!caller.isEmpty()) {
         client.auth(TOKENS.get(caller));
       }
-      client.send(line + "\n");
-      client.reply();
+      client.send(command);
+      return client.reply().text();
     }
+  }
+
+  private static void overTcp(String caller, String line) throws IOException {
+    replyTo(caller, MatrixCommand.bytes(line));
   }
 
   @Test

@@ -5,6 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import io.herald.apps.api.HttpOptions;
+import io.herald.apps.api.RequestTarget;
+import io.herald.broker.auth.TokenProof;
 import io.herald.config.Endpoint;
 import io.herald.config.Program;
 import io.herald.config.SettingsLoader;
@@ -12,7 +15,6 @@ import io.herald.node.Node;
 import io.herald.node.RunningNode;
 import io.herald.node.StandaloneServer;
 import io.herald.testkit.Await;
-import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.Loopback;
 import java.io.DataInputStream;
@@ -32,7 +34,11 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.aggregator.ArgumentsAccessor;
+import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
+import picocli.CommandLine.Mixin;
 
 /**
  * What other machines get from nodes without {@code --auth}, also by indirect ways. A connection
@@ -200,13 +206,167 @@ class DefaultAccessTest {
     assertThat(send(AWAY, console, "GET /view/search?topic=orders")).contains(REFUSED);
   }
 
+  @ParameterizedTest(name = "{0}")
+  @CsvFileSource(resources = MatrixCommand.FILE, delimiter = '|')
+  void aGuestGetsTheSameOverTcpAsOverHttp(ArgumentsAccessor row) throws IOException {
+    String topic = MatrixCommand.topicFor(row.getString(0));
+    String command = row.getString(0).replace(" TOPIC", " " + topic);
+    String request = "POST " + row.getString(1).replace("TOPIC", topic + "h");
+    for (String each : List.of(topic, topic + "h")) {
+      apply(each, "{'channels':{'c':{}}}");
+      send(HERE, first.http(), "POST /pub?topic=" + each, "x");
+    }
+    String reply = overTcp(AWAY, command);
+    String response = send(AWAY, first.http(), request, request.contains("pub?") ? "x" : "");
+    if (row.getString(3).equals("ok")) {
+      assertThat(reply).startsWith("OK");
+      assertThat(response).startsWith("HTTP/1.1 200");
+    } else {
+      assertThat(reply).startsWith("E_UNAUTHORIZED").contains("--admin-open");
+      assertThat(response).contains(REFUSED);
+      assertThat(overTcp(HERE, command)).isEqualTo("OK");
+    }
+  }
+
   @Test
-  void aGuestCannotStartInThePastOverTcp() throws IOException {
-    assertThat(overTcp(AWAY, "SUB_ADVANCED orders past 0 msgcount:0")).contains("--admin-open");
-    assertThat(overTcp(HERE, "SUB_ADVANCED orders local 0 msgcount:0")).isEqualTo("OK");
-    assertThat(overTcp(AWAY, "SUB_ADVANCED youzan end 0 special:-1")).isEqualTo("OK");
-    assertThat(overTcp(AWAY, "SUB_ORDERED youzan ordered 0")).isEqualTo("OK");
-    assertThat(overTcp(AWAY, "INTERNAL_CREATE_TOPIC youzan 0")).isEqualTo("OK");
+  void everyCommandThatNamesATopicIsInTheMatrix() throws IOException {
+    String matrix = Files.readString(Path.of("src/test/resources" + MatrixCommand.FILE));
+    String all =
+        Files.readAllLines(Path.of("../docs/reference/protocol.md")).stream()
+            .filter(line -> line.startsWith("`AUTH`, "))
+            .findFirst()
+            .orElseThrow();
+    assertThat(all.replace("`", "").split(", ", -1))
+        .filteredOn(word -> !matrix.contains("\n" + word + " "))
+        .containsExactlyInAnyOrder("AUTH", "CLS", "FIN", "IDENTIFY", "NOP", "RDY", "REQ", "TOUCH");
+  }
+
+  @Test
+  void youzansClientsWorkOnWhatIsSetUpForThem() throws IOException {
+    send(AWAY, first.http(), "POST /topic/create?topic=youzan&partition_num=2&orderedmulti=true");
+    assertThat(overTcp(AWAY, "INTERNAL_CREATE_TOPIC youzan 1")).isEqualTo("OK");
+    assertThat(overTcp(AWAY, "SUB_ORDERED youzan ordered 1")).isEqualTo("OK");
+    apply("partly", "{'channels':{'c':{'order-by':'partition'}}}");
+    assertThat(overTcp(AWAY, "SUB_ORDERED partly c 0")).isEqualTo("OK");
+  }
+
+  @Test
+  void deletingWhatLeadsToDeadLettersDoesNotRevealThem() throws IOException {
+    String letters = "?topic=failing.c.dead&channel=";
+    send(HERE, first.http(), "POST /pub?topic=failing", SECRET);
+    String received = send(AWAY, first.http(), "POST /channel/receive?topic=failing&channel=c");
+    String receipt = received.replaceAll("(?s).*\"receipt\":\"(\\w+)\".*", "$1");
+    send(AWAY, first.http(), "POST /topic/create" + letters + "spy");
+    send(AWAY, first.http(), "POST /channel/create" + letters + "spy");
+    send(
+        AWAY,
+        first.http(),
+        "POST /channel/requeue?topic=failing&channel=c&dead=no&receipt=" + receipt);
+
+    assertThat(send(AWAY, first.http(), "POST /topic/delete?topic=failing")).contains(" 200 ");
+    assertThat(send(AWAY, first.http(), "POST /channel/delete" + letters + "redrive"))
+        .contains(REFUSED);
+    String receive = "POST /channel/receive" + letters + "spy";
+    assertThat(send(AWAY, first.http(), receive)).contains(REFUSED);
+    assertThat(overTcp(AWAY, "SUB failing.c.dead spy")).startsWith("E_UNAUTHORIZED");
+    assertThat(send(AWAY, first.http(), receive, "", bearer(token("first")))).contains(SECRET);
+    assertThat(send(HERE, first.http(), "POST /channel/receive" + letters + "redrive"))
+        .contains(SECRET);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"named.c.dead", "named.all.dead", "failed.dead", "failed"})
+  void aNamedDeadLetterTopicIsOrdinary(String name) throws IOException {
+    apply("named", "{'channels':{'c':{'dead-letter-topic':'" + name + "'}}}");
+    apply(name, "{'channels':{'redrive':{}}}");
+    assertThat(overTcp(AWAY, "SUB " + name + " alerts")).isEqualTo("OK");
+  }
+
+  @Test
+  void soIsAnApplicationsTopicWithASimilarName() throws IOException {
+    send(AWAY, first.http(), "POST /pub?topic=orders.eu.dead", "own");
+    assertThat(send(AWAY, first.http(), "POST /channel/receive?topic=orders.eu.dead&channel=c"))
+        .contains("own");
+    assertThat(overTcp(AWAY, "SUB orders.eu.dead c")).isEqualTo("OK");
+  }
+
+  private static void apply(String topic, String declaration) throws IOException {
+    assertThat(
+            send(
+                HERE,
+                first.http(),
+                "POST /topic/apply?topic=" + topic,
+                declaration.replace('\'', '"')))
+        .startsWith("HTTP/1.1 200");
+  }
+
+  /** A relay, such as HAProxy, is just another user's process. */
+  @Test
+  void anotherUserOfThisMachineIsAGuest() throws Exception {
+    assumeTrue(
+        Files.getAttribute(directory, "unix:uid").equals(0), "only root can change the user");
+    String request = " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+    for (String search : List.of("", "&cluster=true")) {
+      assertThat(asAnotherUser(first.http(), "GET /message/search?topic=orders" + search + request))
+          .contains(REFUSED);
+    }
+    assertThat(asAnotherUser(first.console().get(), "GET /view/search?topic=orders" + request))
+        .contains(REFUSED);
+    assertThat(asAnotherUser(first.http(), "GET /stats" + request)).startsWith("HTTP/1.1 200");
+    assertThat(asAnotherUser(first.tcp(), "  V2SUB_ADVANCED orders past 0 msgcount:0\n"))
+        .contains("E_UNAUTHORIZED");
+  }
+
+  private static String asAnotherUser(Endpoint to, String input) throws IOException {
+    String script = "exec 3<>/dev/tcp/127.0.0.1/$0; printf %s \"$1\" >&3; timeout 60 cat <&3";
+    Process client =
+        new ProcessBuilder(
+                "setpriv",
+                "--reuid=65534",
+                "--clear-groups",
+                "bash",
+                "-c",
+                script,
+                "" + to.port(),
+                input)
+            .redirectErrorStream(true)
+            .start();
+    return new String(client.getInputStream().readAllBytes(), UTF_8);
+  }
+
+  static final class AnyCommand {
+    @Mixin HttpOptions node;
+  }
+
+  /** The header stands in for a user who is not trusted, but may read the file. */
+  @ParameterizedTest
+  @ValueSource(strings = {"", "&cluster=true"})
+  void aCommandReadsTheTokenByItself(String scope) throws Exception {
+    var command = CommandLine.populateCommand(new AnyCommand(), "--server=" + first.http());
+    var seek = "/channel/seek?topic=orders&channel=billing&to=beginning&dry_run=true" + scope;
+    var target = new RequestTarget(seek, Map.of("Forwarded", "for=unknown"));
+    assertThat(command.node.client().change(target).findValue("replayed").asInt()).isOne();
+  }
+
+  @Test
+  void whatACommandSendsIsUselessAtAnotherAddress() throws IOException {
+    String search = "GET /message/search?topic=orders";
+    String challenge =
+        send(AWAY, first.http(), search)
+            .replaceAll("(?s).*" + TokenProof.HEADER + ": ([^\r]+).*", "$1");
+    int port = first.http().port();
+    String proof = TokenProof.answer(challenge, HERE, port);
+    assertThat(proof).doesNotContain(token("first"));
+    assertThat(send(AWAY, first.http(), search, "", bearer(proof))).contains(SECRET);
+    for (String stolen :
+        List.of(
+            TokenProof.answer(challenge, HERE, port - 1),
+            TokenProof.answer(challenge, AWAY, port),
+            TokenProof.answer("earlier" + challenge, HERE, port))) {
+      assertThat(stolen).isNotEmpty();
+      assertThat(send(AWAY, first.http(), search, "", bearer(stolen))).contains(REFUSED);
+    }
+    assertThat(TokenProof.answer("1 file:///dev/zero", HERE, port)).isEmpty();
   }
 
   @Test
@@ -272,7 +432,7 @@ class DefaultAccessTest {
   private static String overTcp(String from, String command) throws IOException {
     try (Socket socket = connect(from, first.tcp())) {
       socket.getOutputStream().write("  V2".getBytes(UTF_8));
-      socket.getOutputStream().write(CommandBytes.line(command));
+      socket.getOutputStream().write(MatrixCommand.bytes(command));
       var in = new DataInputStream(socket.getInputStream());
       return new String(in.readNBytes(in.readInt()), UTF_8).substring(Integer.BYTES);
     }

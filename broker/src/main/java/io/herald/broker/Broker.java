@@ -11,6 +11,8 @@ import io.herald.broker.request.Change.SettleMessages;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.cluster.membership.ReplicaReport;
@@ -19,6 +21,7 @@ import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -116,6 +119,18 @@ public interface Broker {
    *     an existing unordered topic
    */
   CompletionStage<Done> createTopic(TopicName topic, int partitions, boolean isOrdered);
+
+  /** The settings of a topic; empty if it does not exist. */
+  default CompletionStage<Optional<ConfigShown>> config(TopicName topic) {
+    return ask(topic, new ShowConfig())
+        .thenApply(answers -> Optional.of(answers.as(ConfigShown.class).get(0)))
+        .exceptionallyCompose(
+            failure ->
+                BrokerException.unwrap(failure) instanceof BrokerException rejection
+                        && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                    ? CompletableFuture.completedStage(Optional.empty())
+                    : CompletableFuture.failedStage(failure));
+  }
 
   /**
    * Adds partitions to the topic. Its consumers also receive from the new ones, and messages in

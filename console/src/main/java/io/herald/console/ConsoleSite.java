@@ -203,7 +203,8 @@ public final class ConsoleSite implements HttpSite {
   @Override
   public CompletionStage<HttpResponse> handle(HttpRequest request) {
     return fresh()
-        .thenCompose(known -> metered(request, this::route))
+        .thenCompose(
+            known -> gate.identifying(request, runtime, () -> metered(request, this::route)))
         .whenComplete((made, failure) -> expire(request))
         .exceptionally(failure -> rejection(request, failure))
         .thenApply(made -> isNsqadmins(request) ? made : Responses.own(made))
@@ -218,6 +219,10 @@ public final class ConsoleSite implements HttpSite {
 
   /** Handles an nsqd API request for all nodes; see {@link AllNodes}. */
   CompletionStage<HttpResponse> askAll(HttpRequest request) {
+    return gate.identifying(request, runtime, () -> askAllIdentified(request));
+  }
+
+  private CompletionStage<HttpResponse> askAllIdentified(HttpRequest request) {
     if (gate.callerOf(request).isEmpty()) {
       return place.own().handle(request); // the endpoint rejects and audits it
     }

@@ -15,6 +15,7 @@ import io.herald.broker.auth.Caller;
 import io.herald.broker.connection.ClientWatch;
 import io.herald.broker.connection.PolledConsumer.ReceiveRequest;
 import io.herald.broker.connection.PolledConsumer.Received;
+import io.herald.broker.redrive.DeadLetterGuard;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.request.Change.SettleMessages;
@@ -190,13 +191,26 @@ record ConsumeRoutes(Broker broker, Duration delayMax) {
       Predicate<TopicName> hasAmbiguousIds) {
     Function<Exchange, ConsumeRoutes> of = it -> new ConsumeRoutes(brokers.apply(it), delayMax);
     routes
-        .addOwn("POST", "/channel/receive", CONSUME, it -> of.apply(it).receive(it))
+        .addOwn("POST", "/channel/receive", CONSUME, it -> of.apply(it).guardedReceive(it))
         .addOwnReading(
             "POST", "/channel/finish", CONSUME, it -> of.apply(it).settle(it, Settlement.FINISH))
         .addOwnReading(
             "POST", "/channel/requeue", CONSUME, it -> of.apply(it).requeue(it, hasAmbiguousIds))
         .addOwnReading(
             "POST", "/channel/touch", CONSUME, it -> of.apply(it).settle(it, Settlement.TOUCH));
+  }
+
+  private CompletionStage<HttpResponse> guardedReceive(Exchange exchange) {
+    if (!DeadLetterGuard.appliesTo(exchange.caller().orElse(Caller.ANONYMOUS), exchange.topic())) {
+      return receive(exchange);
+    }
+    var denial =
+        new HttpError(
+            401, "ADMIN_TOKEN_REQUIRED", DeadLetterGuard.REASON + ", or send the admin token");
+    return DeadLetterGuard.denies(broker, exchange.topic())
+        .thenComposeAsync(
+            denied -> denied ? CompletableFuture.failedStage(denial) : receive(exchange),
+            exchange.runtime().executor());
   }
 
   private CompletionStage<HttpResponse> receive(Exchange exchange) {

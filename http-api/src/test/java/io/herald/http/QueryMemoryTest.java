@@ -2,13 +2,12 @@ package io.herald.http;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import akka.http.javadsl.model.AttributeKeys;
 import akka.http.javadsl.model.HttpRequest;
-import akka.http.javadsl.model.RemoteAddress;
+import io.herald.broker.auth.Caller;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Access;
+import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
-import java.net.InetAddress;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
@@ -35,9 +34,7 @@ class QueryMemoryTest {
     for (String body : List.of("full", "preview", "full")) {
       HttpRequest local =
           HttpRequest.GET("/peek?topic=t&body=" + body)
-              .addAttribute(
-                  AttributeKeys.remoteAddress,
-                  RemoteAddress.create(InetAddress.getLoopbackAddress()));
+              .addAttribute(HttpGate.ON_BEHALF, Caller.ANONYMOUS);
       routes.handle(local).toCompletableFuture().join();
     }
     assertThat(reservedMebibytes).containsExactly(10L, 10L, 20L);

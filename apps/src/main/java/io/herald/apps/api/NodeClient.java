@@ -2,6 +2,7 @@ package io.herald.apps.api;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.broker.auth.TokenProof;
 import io.herald.client.Reloaded;
 import io.herald.client.Secret;
 import io.herald.client.TlsFiles;
@@ -69,6 +70,7 @@ public final class NodeClient {
   private final List<Server> nodes;
   private final Optional<Reloaded<SSLContext>> tls;
   private final Secret token;
+  private String proof = ""; // replaces the token if this user can read the admin token
   private int current; // the index of the node that was reached last
   private boolean hasConnected;
   private boolean hasResponded;
@@ -302,10 +304,13 @@ public final class NodeClient {
       // repeated.
       connect(RequestTarget.of("/ping"), "GET", TIMEOUT).disconnect();
     }
-    HttpURLConnection request = connect(target, method, timeout);
-    if (method.equals("POST")) {
-      try (OutputStream out = request.getOutputStream()) {
-        out.write(body);
+    HttpURLConnection request = transmit(target, method, body, timeout);
+    String challenge = request.getHeaderField(TokenProof.HEADER);
+    if (challenge != null && token.isEmpty()) { // the node has rejected the request
+      proof = TokenProof.answer(challenge, node().host(), node().port());
+      if (!proof.isEmpty()) {
+        request.disconnect();
+        request = transmit(target, method, body, timeout);
       }
     }
     int status = request.getResponseCode(); // -1 if it is not HTTP
@@ -324,6 +329,18 @@ public final class NodeClient {
           ? failure
           : new NodeException(failure.getMessage() + " (it stored " + stored + " of this batch)");
     }
+    return request;
+  }
+
+  private HttpURLConnection transmit(
+      RequestTarget target, String method, byte[] body, Duration timeout) throws IOException {
+    HttpURLConnection request = connect(target, method, timeout);
+    if (method.equals("POST")) {
+      try (OutputStream out = request.getOutputStream()) {
+        out.write(body);
+      }
+    }
+    var unused = request.getResponseCode(); // throws the errors that reading a header would hide
     return request;
   }
 
@@ -357,8 +374,9 @@ public final class NodeClient {
     request.setConnectTimeout((int) TIMEOUT.toMillis());
     request.setReadTimeout((int) timeout.toMillis());
     request.setInstanceFollowRedirects(false);
-    if (!token.isEmpty()) {
-      request.setRequestProperty("Authorization", "Bearer " + token.value());
+    String bearer = token.isEmpty() ? proof : token.value();
+    if (!bearer.isEmpty()) {
+      request.setRequestProperty("Authorization", "Bearer " + bearer);
     }
     if (method.equals("POST")) {
       request.setRequestProperty("Content-Type", "application/octet-stream");

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  */
 final class AdminToken {
   private static final Logger LOG = LoggerFactory.getLogger(AdminToken.class);
-  private static final int LENGTH_MIN = 32;
+  static final int LENGTH_MIN = 32;
   private static final int LENGTH_MAX = 1024;
 
   private final Path file;

@@ -55,6 +55,11 @@ public record Caller(String name, List<Permission> permissions, boolean isLimite
     return may(Role.MANAGE) && !may(Role.ADMIN);
   }
 
+  /** Whether the caller may consume without any credentials, as it could from nsqd. */
+  public boolean consumesAsGuest() {
+    return equals(CONSUMING_GUEST);
+  }
+
   /** Whether the caller has a role for any topic. */
   public boolean may(Role role) {
     for (Permission each : permissions) {

@@ -5,10 +5,12 @@ import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings.Required;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
+import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -19,7 +21,7 @@ import java.util.stream.Stream;
  * same flags. Thread-safe.
  *
  * <pre>
- *   from this machine, with an admin token, or with --admin-open ──► everything
+ *   a trusted local user, an admin token, or --admin-open ─────────► everything
  *   anyone else, if the TCP port would let it consume ─────────────► a guest that may consume
  *   anyone else ───────────────────────────────────────────────────► a guest
  * </pre>
@@ -27,12 +29,6 @@ import java.util.stream.Stream;
 public final class DefaultAccess {
   /** Lets every client do everything. */
   static final DefaultAccess OPEN = new DefaultAccess(true, Optional.empty(), Optional.empty());
-
-  /**
-   * The addresses from which this machine's programs connect. The rest of 127.0.0.0/8 is not
-   * trusted, because the sidecar of a service mesh relays other machines' connections from there.
-   */
-  private static final Set<String> LOOPBACK = Set.of("127.0.0.1", "::1");
 
   private final boolean isOpen;
   private final Optional<AdminToken> token;
@@ -42,6 +38,8 @@ public final class DefaultAccess {
 
   /** Replaces the admin token on a node with {@code --auth}, whose peers may not have it yet. */
   private final String voucher = BearerToken.random();
+
+  private final Optional<String> challenge;
 
   /**
    * The other members of the cluster.
@@ -78,6 +76,7 @@ public final class DefaultAccess {
     this.isOpen = isOpen;
     this.token = token;
     this.tcp = tcp;
+    this.challenge = token.map(it -> UUID.randomUUID() + " " + it.file().toUri());
   }
 
   static DefaultAccess ofNode(Settings settings) throws CallerFileException {
@@ -144,23 +143,46 @@ public final class DefaultAccess {
             .anyMatch(BearerToken.hashText(presented)::equals);
   }
 
+  /** The {@link TokenProof#HEADER} for a guest that was rejected; empty without a token. */
+  public Optional<String> challenge() {
+    return challenge;
+  }
+
+  /** Whether a bearer token answers the {@link #challenge}, at this address of the node. */
+  public boolean isProof(String presented, InetSocketAddress reached) {
+    return !presented.isEmpty()
+        && challenge
+            .map(it -> BearerToken.hashText(TokenProof.of(token(), it, reached)))
+            .filter(BearerToken.hashText(presented)::equals)
+            .isPresent();
+  }
+
+  /** Whether every client is an administrator. */
+  public boolean isOpen() {
+    return isOpen;
+  }
+
   /** The caller on the TCP port, if that port needs no AUTH. */
-  public Caller overTcp(String remoteIp) {
-    return isOpen || LOOPBACK.contains(remoteIp) ? Caller.ANONYMOUS : Caller.CONSUMING_GUEST;
+  public Caller overTcp(boolean isTrustedPeer) {
+    return isOpen || isTrustedPeer ? Caller.ANONYMOUS : Caller.CONSUMING_GUEST;
   }
 
   /**
    * The caller on an HTTP port.
    *
+   * @param isTrustedPeer whether the client is local, and {@link SocketOwners} trusts its user
    * @param isRelayed whether a proxy has passed the request on, so that its address proves nothing
    * @param reached the node's address to which the client has connected; null if unknown
    * @param granted what the auth servers have granted for the client's secret
    */
   public Caller overHttp(
-      Credentials client, boolean isRelayed, InetAddress reached, Optional<Caller> granted) {
-    boolean isKnownAddress =
-        LOOPBACK.contains(client.remoteIp()) || isOlderMember(client.remoteIp());
-    if (isOpen || (isKnownAddress && !isRelayed) || isAdminToken(client.token())) {
+      Credentials client,
+      boolean isTrustedPeer,
+      boolean isRelayed,
+      InetAddress reached,
+      Optional<Caller> granted) {
+    boolean isKnown = isTrustedPeer || isOlderMember(client.remoteIp());
+    if (isOpen || (isKnown && !isRelayed) || isAdminToken(client.token())) {
       return Caller.ANONYMOUS;
     } else if (tcp.filter(port -> port.isReachedBy(client, reached)).isEmpty()) {
       return Caller.GUEST;
@@ -185,7 +207,7 @@ public final class DefaultAccess {
         lacking == Role.CONSUME
             ? "consuming needs what the TCP port needs (its address, TLS or an auth server's"
                 + " secret as the bearer token); otherwise, this request"
-            : "unless it comes directly from 127.0.0.1, this request";
+            : "unless root or the server's user sends it directly from 127.0.0.1, this request";
     return why + where + ". To let anyone in, start the server with --admin-open";
   }
 }

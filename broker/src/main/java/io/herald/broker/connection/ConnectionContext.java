@@ -42,7 +42,10 @@ public record ConnectionContext(
     Authenticator authenticator,
     Administration administration) {
 
-  /** Makes the topic and channel changes requested by commands of Youzan's NSQ fork. */
+  /**
+   * Makes the topic and channel changes requested by commands of Youzan's NSQ fork, and checks the
+   * subscriptions that a guest may not be allowed.
+   */
   @FunctionalInterface
   public interface Administration {
     /**

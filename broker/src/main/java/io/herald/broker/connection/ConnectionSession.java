@@ -26,6 +26,7 @@ import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.auth.AuthGrant;
 import io.herald.broker.auth.Caller;
+import io.herald.broker.auth.DefaultAccess;
 import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.connection.ConnectionMemory.Part;
 import io.herald.broker.connection.NegotiatedSettings.Features;
@@ -59,6 +60,7 @@ import io.herald.protocol.command.ClientCommand.Touch;
 import io.herald.protocol.command.CommandDecoder;
 import io.herald.protocol.command.CommandEncoder;
 import io.herald.protocol.command.SessionPhase;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.error.ErrorCode;
 import io.herald.protocol.error.ProtocolException;
 import io.herald.protocol.frame.FrameEncoder;
@@ -68,6 +70,8 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import javax.net.ssl.SSLSession;
@@ -101,6 +105,7 @@ final class ConnectionSession {
   private final ConnectionContext context;
   private final long id;
   private final String remoteIp;
+  private final LocalPeer peer;
   private final ClientStats stats;
   private final ActorRef<ConnectionMessage> self;
   private final Consumer<ActorRef<?>> watch;
@@ -130,7 +135,7 @@ final class ConnectionSession {
 
   private boolean isPaused; // too many commands await a reply, so no more are executed
   private boolean awaitsSubscribed; // waiting for the first reply to SUB
-  private ClientCommand administered; // the Youzan command being executed, or null
+  private ClientCommand administered; // the command that waits for its Administration, or null
   private boolean isDisconnected; // disconnected by its channel, which no longer replies
   private boolean isInterrupted; // ended by a shutdown or an admin, not by the client's fault
   private boolean hasReceivedCommand; // only complete commands count
@@ -166,6 +171,7 @@ final class ConnectionSession {
       ConnectionContext context,
       long id,
       String remoteIp,
+      LocalPeer peer,
       Slot slot,
       ClientStats stats,
       ActorRef<ConnectionMessage> self,
@@ -174,6 +180,7 @@ final class ConnectionSession {
     this.context = context;
     this.id = id;
     this.remoteIp = remoteIp;
+    this.peer = peer;
     this.slot = slot;
     this.memory = new ConnectionMemory(ConnectionMemory.UNASSIGNED, slot::reclaim);
     slot.measuredBy(memory::bytes);
@@ -675,11 +682,17 @@ final class ConnectionSession {
             client.hasOwnTimeout());
     FairScheduler.chargeActorTo(new ClientsOf(sub.topic()));
     subscription = new Subscription(context, sub, consumer, outbound, watch);
-    if (sub.kind() == Sub.Kind.SUB_ORDERED || !sub.start().isEmpty()) {
+    if (sub.kind() == Sub.Kind.SUB_ORDERED || !sub.start().isEmpty() || mayDenyGuests(sub)) {
       administer(sub);
     } else {
       startSubscription();
     }
+  }
+
+  private boolean mayDenyGuests(Sub sub) {
+    return authentication == null
+        && !context.authenticator().defaults().isOpen()
+        && DeadLetterTopic.hasDefaultForm(sub.topic().value());
   }
 
   private void startSubscription() {
@@ -687,17 +700,18 @@ final class ConnectionSession {
     subscription.start(count -> memory.tryGrow(Part.SUBSCRIPTION, count * partitionBytes));
   }
 
-  /** Makes the topic or channel change that a Youzan command requests. Later commands wait. */
+  /** Authorizes a command and makes the change that it requests. Later commands wait. */
   private void administer(ClientCommand command) {
     administered = command;
-    Caller caller =
-        authentication == null
-            ? context.authenticator().defaults().overTcp(remoteIp)
-            : authentication.caller();
+    DefaultAccess defaults = context.authenticator().defaults();
+    CompletionStage<Caller> caller =
+        authentication == null && !defaults.isOpen()
+            ? peer.lookUp().thenApply(defaults::overTcp)
+            : CompletableFuture.completedStage(
+                authentication == null ? Caller.ANONYMOUS : authentication.caller());
     var unused =
-        context
-            .administration()
-            .execute(command, caller, remoteIp)
+        caller
+            .thenCompose(known -> context.administration().execute(command, known, remoteIp))
             .whenComplete(
                 (done, failure) -> {
                   if (failure == null) {

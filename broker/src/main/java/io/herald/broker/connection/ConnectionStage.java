@@ -184,6 +184,7 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
               context,
               id,
               remoteIp,
+              new LocalPeer(socket),
               slot,
               stats,
               self,

@@ -5,6 +5,7 @@ import io.herald.broker.Broker;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
 import io.herald.broker.connection.ConnectionContext.Administration;
+import io.herald.broker.redrive.DeadLetterGuard;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Change.OpenChannels;
@@ -20,7 +21,6 @@ import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
-import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.seek.ChannelSeek;
 import io.herald.broker.seek.SeekTarget;
@@ -46,6 +46,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Makes the changes that SUB_ORDERED, SUB_ADVANCED with a start position, and INTERNAL_CREATE_TOPIC
  * ask for, with the same requests and roles as the HTTP API. The connection subscribes afterward.
+ * Any subscription of a guest must also pass the {@link DeadLetterGuard}.
  */
 public final class YouzanCommands implements Administration {
   private static final Logger LOG = LoggerFactory.getLogger(YouzanCommands.class);
@@ -53,9 +54,9 @@ public final class YouzanCommands implements Administration {
   /** The start position at the end of a channel. */
   private static final String END = "special:-1";
 
-  private static final String NO_REWIND =
-      "a start position can replay finished messages, so a client on another machine needs a node"
-          + " with --admin-open, or with --auth and the admin role";
+  private static final String FOR_GUESTS =
+      ". This port allows it to root and the node's user on 127.0.0.1, to anyone with --admin-open,"
+          + " and with --auth to callers that have the role";
 
   private final Broker broker;
 
@@ -65,73 +66,74 @@ public final class YouzanCommands implements Administration {
 
   @Override
   public CompletionStage<?> execute(ClientCommand command, Caller caller, String remoteIp) {
-    try {
-      if (command instanceof CreateTopic create) {
-        requireAdmin(caller, create.topic(), create.word());
-        return createTopic(create);
-      }
-      Sub sub = (Sub) command;
-      if (sub.kind() == Sub.Kind.SUB_ORDERED) {
-        return isAdmin(caller, sub.topic())
-            ? order(sub)
-            : requireOrdered(sub).thenCompose(ordered -> order(sub));
-      }
-      requireAdmin(caller, sub.topic(), "a start position");
-      if (revealsHistory(sub, caller)) {
-        throw new BrokerException(Reason.FORBIDDEN, NO_REWIND);
-      }
-      return seek(sub);
-    } catch (BrokerException rejection) {
-      return CompletableFuture.failedStage(rejection);
+    CompletionStage<Boolean> isDenied =
+        command instanceof Sub sub && DeadLetterGuard.appliesTo(caller, sub.topic())
+            ? DeadLetterGuard.denies(broker, sub.topic())
+            : CompletableFuture.completedStage(false);
+    return isDenied.thenCompose(
+        denied -> {
+          if (denied) {
+            throw new BrokerException(Reason.FORBIDDEN, DeadLetterGuard.REASON + FOR_GUESTS);
+          }
+          return change(command, caller);
+        });
+  }
+
+  private CompletionStage<?> change(ClientCommand command, Caller caller) {
+    if (command instanceof CreateTopic create) {
+      require(caller, Role.MANAGE, create.topic(), create.word());
+      return createTopic(create, caller);
     }
+    Sub sub = (Sub) command;
+    if (sub.kind() == Sub.Kind.SUB_ORDERED) {
+      return caller.may(Role.ADMIN, sub.topic().value(), "")
+          ? order(sub)
+          : requireOrdered(sub, caller).thenCompose(ordered -> order(sub));
+    } else if (sub.start().isEmpty()) {
+      return CompletableFuture.completedStage(Done.getInstance());
+    }
+    require(caller, roleFor(sub), sub.topic(), "a start position");
+    return seek(sub);
   }
 
   /** Ordered consumers send SUB_ORDERED whenever they reconnect, which changes nothing. */
   @Override
   public CompletionStage<Boolean> isAdminChange(ClientCommand command, Caller caller) {
     if (!(command instanceof Sub sub)) {
-      return CompletableFuture.completedStage(isAdmin(caller, ((CreateTopic) command).topic()));
+      return CompletableFuture.completedStage(
+          caller.may(Role.MANAGE, ((CreateTopic) command).topic().value(), ""));
     }
-    boolean isAdmin = isAdmin(caller, sub.topic()) && !revealsHistory(sub, caller);
+    boolean isAdmin = caller.may(roleFor(sub), sub.topic().value(), "");
     if (!isAdmin || sub.kind() != Sub.Kind.SUB_ORDERED) {
-      return CompletableFuture.completedStage(isAdmin);
+      return CompletableFuture.completedStage(isAdmin && !sub.start().isEmpty());
     }
     return sub.channel().isEphemeral()
         ? CompletableFuture.completedStage(false)
         : hasConfig(sub, shown -> isOrdered(shown, sub)).thenApply(isOrdered -> !isOrdered);
   }
 
-  /** Whether a guest asks for a position before the end, where finished messages may be. */
-  private static boolean revealsHistory(Sub sub, Caller caller) {
-    return caller.isGuest() && !sub.start().isEmpty() && !sub.start().equals(END);
+  /** Starting at the end is {@code /channel/empty}; the rest is a seek or a setting. */
+  private static Role roleFor(Sub sub) {
+    return sub.start().equals(END) ? Role.MANAGE : Role.ADMIN;
   }
 
-  private static boolean isAdmin(Caller caller, TopicName topic) {
-    return caller.may(Role.MANAGE, topic.value(), "");
-  }
-
-  private static void requireAdmin(Caller caller, TopicName topic, String action) {
-    if (!isAdmin(caller, topic)) {
-      throw needsAdmin(topic, action);
+  private static void require(Caller caller, Role role, TopicName topic, String action) {
+    if (!caller.may(role, topic.value(), "")) {
+      throw new BrokerException(
+          Reason.FORBIDDEN,
+          action + " needs the admin role for " + topic + (caller.isGuest() ? FOR_GUESTS : ""));
     }
   }
 
-  private static BrokerException needsAdmin(TopicName topic, String action) {
-    return new BrokerException(Reason.FORBIDDEN, action + " needs the admin role for " + topic);
-  }
-
-  /**
-   * Fails unless the topic or the channel is already ordered. Only an admin may turn ordering on,
-   * because it slows down all of the channel's consumers.
-   */
-  private CompletionStage<Done> requireOrdered(Sub sub) {
+  /** Only an admin may turn ordering on, because it slows down all of the channel's consumers. */
+  private CompletionStage<Void> requireOrdered(Sub sub, Caller caller) {
     return hasConfig(sub, shown -> shown.hasOrderedTopic() || isOrdered(shown, sub))
-        .thenApply(
+        .thenAccept(
             isOrdered -> {
               if (!isOrdered) {
-                throw needsAdmin(sub.topic(), "SUB_ORDERED on a channel without order-by");
+                require(
+                    caller, Role.ADMIN, sub.topic(), "SUB_ORDERED on a channel without order-by");
               }
-              return Done.getInstance();
             });
   }
 
@@ -141,31 +143,26 @@ public final class YouzanCommands implements Administration {
 
   /** Whether the topic exists, and its configuration meets a condition. */
   private CompletionStage<Boolean> hasConfig(Sub sub, Predicate<ConfigShown> condition) {
-    return broker
-        .ask(sub.topic(), new ShowConfig())
-        .thenApply(answers -> condition.test(answers.as(ConfigShown.class).get(0)))
-        .exceptionallyCompose(
-            failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException rejection
-                        && rejection.reason() == Reason.TOPIC_NOT_FOUND
-                    ? CompletableFuture.completedStage(false)
-                    : CompletableFuture.failedStage(failure));
+    return broker.config(sub.topic()).thenApply(it -> it.filter(condition).isPresent());
   }
 
-  private CompletionStage<?> createTopic(CreateTopic create) {
+  private CompletionStage<?> createTopic(CreateTopic create, Caller caller) {
     int count = create.partition() + 1;
     return broker
         .createTopic(create.topic(), count, false)
         .thenCompose(done -> broker.ask(create.topic(), new AwaitPartition(create.partition())))
         .thenApply(exists -> Done.getInstance())
         .exceptionallyCompose(
-            failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException rejection
-                        && rejection.reason() == Reason.PARTITION_NOT_FOUND
-                    ? broker
-                        .expandTopic(create.topic(), count, false)
-                        .thenApply(added -> Done.getInstance())
-                    : CompletableFuture.failedStage(failure));
+            failure -> {
+              if (BrokerException.unwrap(failure) instanceof BrokerException rejection
+                  && rejection.reason() == Reason.PARTITION_NOT_FOUND) {
+                require(caller, Role.ADMIN, create.topic(), "adding partitions");
+                return broker
+                    .expandTopic(create.topic(), count, false)
+                    .thenApply(added -> Done.getInstance());
+              }
+              return CompletableFuture.failedStage(failure);
+            });
   }
 
   /** Creates the topic and channel if necessary. Fails if the requested partition is missing. */

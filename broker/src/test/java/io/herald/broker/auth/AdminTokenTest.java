@@ -75,11 +75,11 @@ class AdminTokenTest {
     var member = new Credentials("192.0.2.9", false, new byte[0], Optional.empty());
 
     access.reload();
-    assertThat(access.overHttp(member, false, null, Optional.empty()).isGuest()).isFalse();
-    assertThat(access.overHttp(member, true, null, Optional.empty()).isGuest()).isTrue();
+    assertThat(access.overHttp(member, false, false, null, Optional.empty()).isGuest()).isFalse();
+    assertThat(access.overHttp(member, false, true, null, Optional.empty()).isGuest()).isTrue();
     older.clear();
     access.reload();
-    assertThat(access.overHttp(member, false, null, Optional.empty()).isGuest()).isTrue();
+    assertThat(access.overHttp(member, false, false, null, Optional.empty()).isGuest()).isTrue();
   }
 
   @ParameterizedTest
@@ -100,7 +100,7 @@ class AdminTokenTest {
         DefaultAccess.ofNode(SettingsLoader.load(List.of(flags.split(" ")), Map.of()).settings());
     var client = new Credentials("192.0.2.9", isEncrypted, new byte[0], Optional.empty());
     Caller guest =
-        access.overHttp(client, false, InetAddress.getByName("192.0.2.1"), Optional.empty());
+        access.overHttp(client, false, false, InetAddress.getByName("192.0.2.1"), Optional.empty());
     assertThat(guest.may(Role.CONSUME)).isEqualTo(mayConsume);
     assertThat(guest.may(Role.READ)).isFalse();
   }

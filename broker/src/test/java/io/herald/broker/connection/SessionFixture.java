@@ -27,6 +27,7 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.UnpooledByteBufAllocator;
+import io.netty.channel.embedded.EmbeddedChannel;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -93,6 +94,7 @@ final class SessionFixture {
             context,
             1,
             "10.1.2.3",
+            new LocalPeer(new EmbeddedChannel()),
             new ConnectionLimits(Port.TCP, 0, 0, context.stats().connectionCounters())
                 .slot(InetAddress.getLoopbackAddress(), reason -> {}),
             stats,

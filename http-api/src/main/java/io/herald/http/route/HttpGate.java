@@ -20,6 +20,9 @@ import io.herald.broker.auth.Authenticator.Credentials;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.DefaultAccess;
 import io.herald.broker.auth.Role;
+import io.herald.broker.auth.TokenProof;
+import io.herald.broker.connection.LocalPeer;
+import io.herald.broker.redrive.DeadLetterGuard;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.tls.CertificateSubject;
 import io.herald.cluster.runtime.HeapBudget;
@@ -31,9 +34,11 @@ import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpPort.Scheme;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
+import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.TopicName;
 import io.netty.util.NetUtil;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -44,6 +49,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.function.IntSupplier;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLSession;
 import javax.security.auth.x500.X500Principal;
@@ -183,12 +189,56 @@ public final class HttpGate {
 
   private Caller byDefault(HttpRequest request, Optional<Caller> granted) {
     DefaultAccess defaults = authenticator.defaults();
-    if (request.getHeader(VOUCHER).filter(it -> defaults.isAdminToken(it.value())).isPresent()) {
+    Optional<HttpConnection> connection = request.getAttribute(HttpConnection.OF_REQUEST);
+    Optional<InetSocketAddress> reached = connection.map(HttpConnection::reached);
+    if (request.getHeader(VOUCHER).filter(it -> defaults.isAdminToken(it.value())).isPresent()
+        || reached.filter(address -> defaults.isProof(tokenOf(request), address)).isPresent()) {
       return Caller.ANONYMOUS;
     }
-    InetAddress reached =
-        request.getAttribute(HttpConnection.OF_REQUEST).map(HttpConnection::reached).orElse(null);
-    return defaults.overHttp(credentialsOf(request), isRelayed(request), reached, granted);
+    return defaults.overHttp(
+        credentialsOf(request),
+        connection.filter(it -> it.localPeer().isTrusted()).isPresent(),
+        isRelayed(request),
+        reached.map(InetSocketAddress::getAddress).orElse(null),
+        granted);
+  }
+
+  /**
+   * Handles a request once it is known whether its sender is a trusted {@link LocalPeer}, and
+   * offers a rejected guest a {@link TokenProof}.
+   */
+  public CompletionStage<HttpResponse> identifying(
+      HttpRequest request, HttpRuntime runtime, Supplier<CompletionStage<HttpResponse>> handler) {
+    if (!isOpen() || !callerOf(request).orElseThrow().isGuest()) {
+      return handler.get();
+    }
+    return request
+        .getAttribute(HttpConnection.OF_REQUEST)
+        .map(HttpConnection::localPeer)
+        .filter(LocalPeer::needsLookup)
+        .map(peer -> peer.lookUp().thenComposeAsync(done -> handler.get(), runtime.executor()))
+        .orElseGet(handler)
+        .thenApply(this::withChallenge);
+  }
+
+  private HttpResponse withChallenge(HttpResponse answer) {
+    return answer.status().intValue() != 401
+        ? answer
+        : authenticator
+            .defaults()
+            .challenge()
+            .map(it -> answer.addHeader(RawHeader.create(TokenProof.HEADER, it)))
+            .orElse(answer);
+  }
+
+  /**
+   * Whether a request is allowed even for a guest, which saves the cost of {@link #identifying}.
+   */
+  boolean needsNoMoreRights(Exchange exchange, Access access) {
+    return !isOpen()
+        || (!(access == Access.CONSUME && hasDeadLetterName(exchange))
+            && isGranted(
+                callerOf(exchange.request()).orElseThrow(), exchange, needed(exchange, access)));
   }
 
   /**
@@ -491,7 +541,7 @@ public final class HttpGate {
   /** Checks the roles and topics of an authenticated caller. */
   Optional<HttpResponse> rejectionOf(Caller caller, Exchange exchange, Access access) {
     exchange.caller(caller);
-    Access needed = rewinds(exchange, access) ? Access.ADMIN_TOPIC : access;
+    Access needed = needed(exchange, access);
     if (isGranted(caller, exchange, needed)) {
       return Optional.empty();
     } else if (isUndecided(exchange.request())) {
@@ -510,11 +560,24 @@ public final class HttpGate {
         Responses.problem(error).addHeader(RawHeader.create("WWW-Authenticate", CHALLENGE)));
   }
 
-  /** Whether Herald's parameter on NSQ's route would start a channel among finished messages. */
-  private static boolean rewinds(Exchange exchange, Access access) {
-    return access == Access.MANAGE_TOPIC
-        && exchange.path().equals("/channel/create")
-        && !exchange.queryOrEmpty("from").isEmpty();
+  /**
+   * Two uses of NSQ's routes could reveal finished messages: starting a channel among them, and
+   * deleting the channel by which {@link DeadLetterGuard} recognizes a dead-letter topic.
+   */
+  private static Access needed(Exchange exchange, Access access) {
+    boolean reveals =
+        switch (access == Access.MANAGE_TOPIC ? exchange.path() : "") {
+          case "/channel/create" -> !exchange.queryOrEmpty("from").isEmpty();
+          case "/channel/delete" ->
+              hasDeadLetterName(exchange)
+                  && values(exchange, "channel").contains(DeadLetterTopic.REDRIVE.value());
+          default -> false;
+        };
+    return reveals ? Access.ADMIN_TOPIC : access;
+  }
+
+  private static boolean hasDeadLetterName(Exchange exchange) {
+    return values(exchange, "topic").stream().anyMatch(DeadLetterTopic::hasDefaultForm);
   }
 
   private static boolean isGranted(Caller caller, Exchange exchange, Access access) {

@@ -313,6 +313,12 @@ public class RouteTable implements HttpSite {
     answerInTime(exchange);
     // unauthenticated callers must not discover which paths exist
     Access access = route == null ? Access.KNOWN : route.access;
+    return gate.needsNoMoreRights(exchange, access)
+        ? handle(exchange, route, access)
+        : gate.identifying(request, runtime, () -> handle(exchange, route, access));
+  }
+
+  private CompletionStage<HttpResponse> handle(Exchange exchange, Route route, Access access) {
     Optional<HttpResponse> rejection = gate.rejection(exchange, access);
     if (rejection.isPresent()) {
       return exchange.drainRest().handle((done, failure) -> rejection.get());

@@ -6,6 +6,7 @@ import akka.Done;
 import akka.http.javadsl.model.AttributeKey;
 import io.herald.broker.connection.ConnectionLimits.Slot;
 import io.herald.broker.connection.Listening;
+import io.herald.broker.connection.LocalPeer;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientConnection;
@@ -26,7 +27,6 @@ import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.handler.ssl.SslHandler;
 import io.netty.util.NetUtil;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.Optional;
@@ -69,6 +69,7 @@ public final class HttpConnection {
   private final Channel socket;
   private final InetSocketAddress peer;
   private final String peerName;
+  private final LocalPeer localPeer;
   private final Port port;
   private final Rejections rejections;
   private final int bodyRateMin;
@@ -118,6 +119,7 @@ public final class HttpConnection {
     this.watch = new RequestWatch(socket, memory);
     this.peer = Listening.peer(socket);
     this.peerName = SocketName.of(peer);
+    this.localPeer = new LocalPeer(socket);
     socket
         .closeFuture()
         .addListener(
@@ -271,8 +273,12 @@ public final class HttpConnection {
   }
 
   /** The node's address to which the client has connected; null for a Unix socket. */
-  public InetAddress reached() {
-    return socket.localAddress() instanceof InetSocketAddress local ? local.getAddress() : null;
+  public InetSocketAddress reached() {
+    return socket.localAddress() instanceof InetSocketAddress local ? local : null;
+  }
+
+  public LocalPeer localPeer() {
+    return localPeer;
   }
 
   InetSocketAddress peer() {

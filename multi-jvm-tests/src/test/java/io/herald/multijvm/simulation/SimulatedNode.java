@@ -17,6 +17,7 @@ import akka.serialization.Serializers;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
 import io.herald.broker.auth.Authenticator;
+import io.herald.broker.auth.Caller;
 import io.herald.broker.connection.TcpListener;
 import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.TopicListener;
@@ -323,7 +324,10 @@ public final class SimulatedNode {
         .execute(
             () -> {
               var unused =
-                  open.handle(request.addAttribute(AttributeKeys.remoteAddress, peer))
+                  open.handle(
+                          request
+                              .addAttribute(AttributeKeys.remoteAddress, peer)
+                              .addAttribute(HttpGate.ON_BEHALF, Caller.ANONYMOUS))
                       .thenCompose(
                           head ->
                               head.entity()

@@ -46,6 +46,12 @@ public final class DeadLetterTopic {
     return topic.value().endsWith(SUFFIX);
   }
 
+  /** Whether {@link #of} could return this name for a channel without a configured topic. */
+  public static boolean hasDefaultForm(String topic) {
+    return topic.endsWith(SUFFIX)
+        && (topic.length() == NAME_MAX || topic.indexOf('.') < topic.length() - SUFFIX.length());
+  }
+
   private static String durable(String name) {
     return name.endsWith(EPHEMERAL) ? name.substring(0, name.length() - EPHEMERAL.length()) : name;
   }
