@@ -568,8 +568,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     }
     if (!field.isEmpty()) {
       try {
-        JsonPath path = JsonPath.parse(field);
-        field = field.startsWith("/") ? path.pointer() : field; // with only the standard escapes
+        var unused = JsonPath.parse(field);
       } catch (IllegalArgumentException e) {
         throw HttpError.invalid("field: " + e.getMessage());
       }

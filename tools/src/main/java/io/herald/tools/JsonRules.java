@@ -1,6 +1,5 @@
 package io.herald.tools;
 
-import static io.herald.tools.pipe.PartOptions.require;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
@@ -67,25 +66,6 @@ final class JsonRules implements Step {
   }
 
   @Override
-  public void start() {
-    field =
-        key(
-            field,
-            "[,=]",
-            "--require-json-field takes one key; put its value in --require-json-value");
-    kept.replaceAll(
-        name -> key(name, ",", "--whitelist-json-field takes one key; repeat it for more"));
-  }
-
-  /** A separator is part of the key only after a backslash, which is removed. */
-  private static String key(String text, String separator, String problem) {
-    require(
-        !text.matches(".*(?<!\\\\)" + separator + ".*"),
-        problem + ", or write \\ before a separator that is part of the key");
-    return text.replaceAll("\\\\(" + separator + ")", "$1");
-  }
-
-  @Override
   public Optional<Item> apply(Item item) {
     JsonNode json;
     try {
@@ -94,7 +74,8 @@ final class JsonRules implements Step {
       json = null;
     }
     if (json == null || !json.isObject()) {
-      LOG.error("Unable to decode json: {}", item.text());
+      // The body may have the fields that the whitelist removes.
+      LOG.error("Unable to decode json: message {} of topic {}", item.id(), item.topic());
       return Optional.empty();
     }
     if (!field.isEmpty() && !hasValue(json.get(field))) {

@@ -6,7 +6,6 @@ import static io.herald.tools.pipe.PartOptions.require;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
-import io.herald.common.text.SingleValue;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.source.BrokerOptions;
 import java.io.ByteArrayOutputStream;
@@ -84,7 +83,6 @@ final class PublishCommand extends Tool {
   protected int run() throws InterruptedException {
     topic = named == null ? topic : named;
     require(!topic.isEmpty(), "--topic required");
-    headers.replaceAll(SingleValue::parse);
     byte separator = PartOptions.Delimiter.parse(delimiter);
     to.check();
     ClientSettings settings = to.connect(ClientSettings.DEFAULTS.with(USER_AGENT, name()), options);

@@ -51,7 +51,7 @@ class PipeTextTest {
     for (String output :
         List.of(
             "kafka --bootstrap-server=a:1 --key=a,b",
-            "metrics --count=n --label=a=/x,b=/y",
+            "metrics --count=n --label=a=x,b=y",
             "metrics --count=a,b")) { // a reload must notice these before it stops the old pipe
       assertThatThrownBy(() -> parse("from stdin to " + output).check())
           .hasMessageContaining(" one ");

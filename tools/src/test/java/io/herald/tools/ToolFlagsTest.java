@@ -70,12 +70,6 @@ final class ToolFlagsTest {
   }
 
   @Test
-  void aListInPlaceOfOneValueIsRejected() {
-    assertThat(run("to_nsq", "--topic=t", "--header=a=x,b=y")).isEqualTo(1);
-    assertThat(err.toString(UTF_8)).contains("second NAME=VALUE");
-  }
-
-  @Test
   void errorMessagesMatchTheOriginals() {
 
     assertThat(run("nsq_tail", "--topic=t")).isEqualTo(1);

@@ -104,8 +104,7 @@ public final class ChannelCommand extends CommandGroup {
           int limit,
       @Mixin ContentFilter filter)
       throws NodeException {
-    Subject subject = channel.subject();
-    ChannelMessages.print(out, node, subject, filter.addTo(subject.to("peek")), state, limit);
+    ChannelMessages.print(out, node, channel.subject(), filter, state, limit);
   }
 
   @Command(

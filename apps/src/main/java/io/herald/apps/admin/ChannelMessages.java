@@ -36,18 +36,19 @@ final class ChannelMessages {
       List<JsonNode> messages,
       @JsonInclude(JsonInclude.Include.NON_EMPTY) List<JsonNode> unreadable) {}
 
-  /** Prints the first messages; {@code target} is a request for {@code /channel/peek}. */
+  /** Prints the first messages that match. */
   static void print(
       PrintStream out,
       NodeOptions node,
       Subject channel,
-      RequestTarget target,
+      ContentFilter filter,
       String state,
       int limit)
       throws NodeException {
     node.require(limit >= 1 && limit <= LIMIT_MAX, "--limit=" + limit + ": must be 1 to 1000");
     RequestTarget first =
-        target
+        filter
+            .addTo(channel.to("peek"))
             .with("state", state)
             .with("limit", limit)
             .with("body", node.isJson() ? "full" : null);
@@ -75,6 +76,7 @@ final class ChannelMessages {
     }
     List<JsonNode> shown = messages.subList(0, Math.min(limit, messages.size()));
     Listed listed = new Listed(channel.topic(), channel.channel(), total, shown, unreadable);
+    filter.explain(shown.size(), node);
     node.print(out, listed, lines(listed, state, limit));
     responses.requireAll();
   }

@@ -2,10 +2,8 @@ package io.herald.apps.admin;
 
 import io.herald.apps.api.RequestTarget;
 import io.herald.common.text.FieldCondition;
-import io.herald.common.text.SingleValue;
-import picocli.CommandLine.ITypeConverter;
+import java.util.stream.Stream;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.TypeConversionException;
 
 /** The options that select messages by their content, in a search, peek, replay or redrive. */
 class ContentFilter {
@@ -32,21 +30,14 @@ class ContentFilter {
   @Option(
       names = "--header",
       paramLabel = "NAME=VALUE",
-      converter = OneHeader.class,
       description = "Only messages with this header.")
   private String header;
 
-  /** Rejects what looks like several headers, which as one value would match nothing. */
-  static final class OneHeader implements ITypeConverter<String> {
-    @Override
-    public String convert(String text) {
-      String[] pair = text.split("=", 2);
-      try {
-        return pair.length < 2 ? text : pair[0] + "=" + SingleValue.parse(pair[0], pair[1]);
-      } catch (IllegalArgumentException ambiguous) {
-        throw new TypeConversionException(ambiguous.getMessage());
-      }
-    }
+  /** Explains an empty result if a condition may have been meant as a list or an expression. */
+  void explain(long matches, NodeOptions node) {
+    Stream.of(String.valueOf(field), String.valueOf(header))
+        .filter(condition -> matches == 0 && FieldCondition.looksLikeSyntax(condition))
+        .forEach(condition -> node.warn(FieldCondition.advice(condition)));
   }
 
   RequestTarget addTo(RequestTarget target) {

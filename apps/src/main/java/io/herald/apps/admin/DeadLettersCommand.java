@@ -1,7 +1,6 @@
 package io.herald.apps.admin;
 
 import io.herald.apps.api.NodeException;
-import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.http.response.ResponseBodies.DeadLetterReasons;
@@ -43,21 +42,20 @@ public final class DeadLettersCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     Subject subject = channel.subject();
     if (byReason) {
-
       node.print(
           out,
           node.ask(filter.addTo(subject.at("/channel/dead/reasons"))),
           DeadLetterReasons.class,
           DeadLetterReasons::plus,
-          DeadLettersCommand::lines);
+          this::lines);
     } else {
-      RequestTarget target = filter.addTo(subject.at("/channel/peek"));
-      ChannelMessages.print(out, node, subject, target, "dead", limit);
+      ChannelMessages.print(out, node, subject, filter, "dead", limit);
     }
     return 0;
   }
 
-  private static List<String> lines(DeadLetterReasons all) {
+  private List<String> lines(DeadLetterReasons all) {
+    filter.explain(all.reasons().size(), node);
     List<String> lines =
         new ArrayList<>(
             TextTable.of(all.reasons()).only("COUNT", "LAST=LAST AT", "REASON").lines());

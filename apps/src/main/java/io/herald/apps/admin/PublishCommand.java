@@ -10,7 +10,6 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
-import io.herald.common.text.SingleValue;
 import io.herald.common.text.TextFile;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
@@ -187,12 +186,7 @@ public final class PublishCommand implements Callable<Integer> {
             .with("replace", message.replaces ? true : null)
             .with("defer", message.delay == null ? null : Long.valueOf(message.delay.toMillis()));
     for (Map.Entry<String, String> header : message.headers.entrySet()) {
-      try {
-        String value = SingleValue.parse(header.getKey(), header.getValue());
-        target = target.with("header." + header.getKey(), value);
-      } catch (IllegalArgumentException ambiguous) {
-        node.require(false, "--header: " + ambiguous.getMessage());
-      }
+      target = target.with("header." + header.getKey(), header.getValue());
     }
     return target;
   }

@@ -84,6 +84,7 @@ public final class RedriveCommand implements Callable<Integer> {
     }
     TopicName letters = last.outcome().deadLetterTopic();
     RedriveOutcome sum = new RedriveOutcome(letters, dryRun, redriven, left, more);
+    filter.explain(redriven, node);
     print(new Redriven(last.topic(), last.channel(), sum));
     if (!dryRun && !node.isJson()) {
       printRemaining(nodes, letters, more && redriven == wanted);

@@ -106,6 +106,7 @@ public final class ReplayCommand implements Callable<Integer> {
         replay(target.with("node", names.get(n)), names.subList(n, names.size()));
       }
     }
+    filter.explain(selected(), node);
     node.print(out, total, TextTable.withWarnings(lines(), total.warnings()));
     nodes.requireAll();
     return 0;

@@ -95,6 +95,7 @@ public final class SearchCommand implements Callable<Integer> {
   }
 
   private List<String> lines(Found found) {
+    filter.explain(found.messages().size(), node);
     List<String> lines = new ArrayList<>();
     if (found.messages().isEmpty()) {
       lines.add("no messages found");

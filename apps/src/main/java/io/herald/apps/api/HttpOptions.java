@@ -109,6 +109,11 @@ public class HttpOptions {
     return time(option, text, "");
   }
 
+  /** Prints a line on standard error. */
+  public void warn(String text) {
+    spec.commandLine().getErr().println("herald: " + text);
+  }
+
   private Instant time(String option, String text, String otherForms) {
     ZonedDateTime now = ZonedDateTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MICROS);
     Instant time;
@@ -120,14 +125,13 @@ public class HttpOptions {
           spec.commandLine(), option + "=" + text + ": " + wrong.getMessage() + hint, wrong);
     }
     Duration age = Duration.between(time, now);
-    spec.commandLine()
-        .getErr()
-        .printf(
-            "herald: %s is %s (%s %s)%n",
-            option,
-            DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(now.getZone())),
-            Human.duration(age.abs()),
-            age.isNegative() ? "in the future" : "ago");
+    warn(
+        "%s is %s (%s %s)"
+            .formatted(
+                option,
+                DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time.atZone(now.getZone())),
+                Human.duration(age.abs()),
+                age.isNegative() ? "in the future" : "ago"));
     return time;
   }
 

@@ -27,13 +27,6 @@ public final class JsonPath {
   private static final Pattern EXPRESSION =
       Pattern.compile("[,;|=!<>*{}'\"‘’“”\\p{Cc}\\p{Cf}]|^\\h|[\\h~^]$");
 
-  /** A separator before the next pointer, or a wildcard in place of a name. */
-  private static final Pattern POINTER_EXPRESSION =
-      Pattern.compile("(?<!~)[,;|=\\h](?=/)|(?<=/)\\*(?=\\*?(?:/|$))");
-
-  /** RFC 6901 leaves these escapes undefined, so no standard pointer changes its meaning. */
-  private static final Pattern ESCAPED = Pattern.compile("~([,;|=!<>*\\h])");
-
   private static final Pattern INDEX = Pattern.compile("0|[1-9]\\d{0,8}");
   private static final Pattern BAD_ESCAPE = Pattern.compile("~(?![01])");
   private static final int NONE = -1;
@@ -54,29 +47,23 @@ public final class JsonPath {
   }
 
   /**
-   * Reads {@code items[0].id}, {@code $.items[0].id} or the JSON Pointer {@code /items/0/id}. In a
-   * pointer, a tilde marks a separator, operator or wildcard as part of a name: {@code /a~,b}.
+   * Reads {@code items[0].id}, {@code $.items[0].id} or the JSON Pointer {@code /items/0/id}.
    *
-   * @throws IllegalArgumentException if the text has none of these forms, or looks like a list or
-   *     an expression, which as a name would silently match nothing
+   * @throws IllegalArgumentException if the text has none of these forms. Only a pointer may
+   *     contain separators, operators, wildcards and quotes.
    */
   public static JsonPath parse(String text) {
-    boolean isPointer = text.startsWith("/");
-    JsonPath path = parseLiterally(isPointer ? ESCAPED.matcher(text).replaceAll("$1") : text);
-    if ((isPointer ? POINTER_EXPRESSION : EXPRESSION).matcher(text).find()) {
-      String literal = POINTER_EXPRESSION.matcher(path.pointer()).replaceAll("~$0");
+    JsonPath path = parseLiterally(text);
+    if (!path.isPointer && EXPRESSION.matcher(text).find()) {
       throw new IllegalArgumentException(
           ("'%s' must name one field, without lists, operators, wildcards or quotes; if the name"
                   + " has such characters, write it as a JSON Pointer: %s")
-              .formatted(Printable.of(text), Printable.of(literal)));
+              .formatted(Printable.of(text), Printable.of(path.pointer())));
     }
-    return new JsonPath(text, Stream.of(path.names));
+    return path;
   }
 
-  /**
-   * Like {@link #parse}, but allows any character in a name, as stored settings may have them, and
-   * only the escapes of RFC 6901.
-   */
+  /** Like {@link #parse}, but allows any character in a name, as stored settings may have them. */
   public static JsonPath parseLiterally(String text) {
     if (text.startsWith("/") && !BAD_ESCAPE.matcher(text).find()) {
       Stream<String> escaped = Stream.of(text.substring(1).split("/", -1));

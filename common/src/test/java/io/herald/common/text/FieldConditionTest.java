@@ -12,48 +12,27 @@ class FieldConditionTest {
   @CsvSource(
       delimiter = ';',
       value = {
-        "http.status=500;     /http/status; 500",
-        "level;               /level;",
-        "level=;              /level;       ''",
-        "User Agent=a b;      /User Agent;  a b",
-        "name=Doe, John;      /name;        Doe, John",
-        "dc:id=YQ==;          /dc:id;       YQ==",
-        "dn=cn=a,ou=b;        /dn;          cn=a,ou=b",
-        "/a,b~!==error,warn;  /a,b!;        =error,warn",
-        "/a~,/~*/n~>5;        /a,/*/n>5;",
-        "/<b>x=1;             /<b>x;        1",
-        "a=x,b\\=y;           /a;           x,b=y",
-        "a=x,b\\\\=y;         /a;           x,b\\=y",
-        "a=x\\=y;             /a;           x\\=y",
-        "call=f(x, n=2);      /call;        f(x, n=2)"
+        "http.status=500;             /http/status; 500",
+        "level;                       /level;",
+        "level=;                      /level;       ''",
+        "User Agent=a b;              /User Agent;  a b",
+        "message_id=<a1@example.com>; /message_id;  <a1@example.com>",
+        "amount=12,50;                /amount;      12,50",
+        "msg=retrying, attempt=3;     /msg;         retrying, attempt=3",
+        "level==error;                /level;       =error",
+        "level=\"err*\";              /level;       \"err*\"",
+        "a=x,b\\=y;                   /a;           x,b\\=y",
+        "/a,/*/b!=x;                  /a,/*/b!;     x"
       })
-  void aConditionIsANameAndAValue(String text, String pointer, String value) {
+  void everythingAfterTheFirstEqualsSignIsTheValue(String text, String pointer, String value) {
     assertThat(FieldCondition.parse(text).path().pointer()).isEqualTo(pointer);
     assertThat(FieldCondition.parse(text).value()).isEqualTo(value);
   }
 
   @ParameterizedTest
   @ValueSource(
-      strings = {
-        "level=err*",
-        "level!=info",
-        "level==error",
-        "status>=500",
-        "status<500",
-        "level=~err",
-        "level~=err",
-        "level = error",
-        "level= error",
-        "level:error",
-        "level error",
-        "!level",
-        "a,b",
-        "level=error,warn",
-        "level=error|warn",
-        "level=\"error\"",
-        "pass*"
-      })
-  void operatorsAndListsAreRejectedWithTheWayToMeanThemLiterally(String text) {
+      strings = {"level!=info", "status>=500", "status<500", "level~=err", "level = error", "a,b"})
+  void anOperatorIsRejectedWithTheWayToMeanItLiterally(String text) {
     assertThatIllegalArgumentException()
         .isThrownBy(() -> FieldCondition.parse(text))
         .withMessageContaining("JSON Pointer: /");
@@ -61,25 +40,17 @@ class FieldConditionTest {
 
   @ParameterizedTest
   @CsvSource(
-      delimiterString = " -> ",
+      delimiter = ';',
       value = {
-        "a=x,b=y -> second NAME=VALUE",
-        "a=x&&b=y -> second NAME=VALUE",
-        "a=x AND b != y -> second NAME=VALUE",
-        "a=x|b=y -> second NAME=VALUE",
-        "/a=x,b=y -> second NAME=VALUE",
-        "/a=x, /b/c>=2 -> second NAME=VALUE",
-        "/a!=x -> write ~ before it",
-        "/a>=1 -> write ~ before it",
-        "/a<1 -> write ~ before it",
-        "/a = x -> write ~ before it",
-        "/a,/b -> JSON Pointer: /a~,/b",
-        "/a /b=x -> JSON Pointer: /a~ /b",
-        "/users/*/id=1 -> JSON Pointer: /users/~*/id"
+        "level=error,warn; true",
+        "level==error;     true",
+        "a=x AND b=y;      true",
+        "/level!=info;     true",
+        "level:error;      true",
+        "level=error;      false",
+        "at=12:30 today;   false"
       })
-  void aPointerOrASecondConditionHidesNoMistake(String text, String advice) {
-    assertThatIllegalArgumentException()
-        .isThrownBy(() -> FieldCondition.parse(text))
-        .withMessageContaining(advice);
+  void whatLooksLikeOtherSyntaxGetsAdvice(String text, boolean isAdvised) {
+    assertThat(FieldCondition.looksLikeSyntax(text)).isEqualTo(isAdvised);
   }
 }

@@ -7,7 +7,7 @@ import io.herald.common.text.FieldCondition;
 import io.herald.common.text.JsonPath;
 import java.util.List;
 
-/** The escapes can express every name and value. An input is a standard pointer, = and a value. */
+/** Every name and value can be written as it is. An input is a pointer, = and a value. */
 class FieldConditionFuzzTest extends FuzzTarget {
   @Override
   protected List<byte[]> samples() {
@@ -25,22 +25,10 @@ class FieldConditionFuzzTest extends FuzzTarget {
     } catch (IllegalArgumentException notAPointer) {
       return false;
     }
-    String name = parts[0].replaceAll("[,;|!<>*\\h]", "~$0");
-    String value = parts[1];
-    FieldCondition condition =
-        FieldCondition.parse(
-            name + "=" + (isLiteral(value) ? value : value.replaceFirst("=", "\\\\=")));
+    FieldCondition condition = FieldCondition.parse(parts[0] + "=" + parts[1]);
     assertThat(condition.path().pointer()).isEqualTo(parts[0]);
-    assertThat(condition.path()).hasToString(name); // commands send this to a node
-    assertThat(condition.value()).isEqualTo(value);
+    assertThat(condition.path()).hasToString(parts[0]); // commands send this to a node
+    assertThat(condition.value()).isEqualTo(parts[1]);
     return true;
-  }
-
-  private static boolean isLiteral(String value) {
-    try {
-      return FieldCondition.parse("/a=" + value).value().equals(value);
-    } catch (IllegalArgumentException ambiguous) {
-      return false;
-    }
   }
 }

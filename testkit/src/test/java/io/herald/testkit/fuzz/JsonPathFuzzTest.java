@@ -30,7 +30,7 @@ class JsonPathFuzzTest extends FuzzTarget {
         "a.b.c\n{\"a.b\":{\"c\":1},\"a\":{\"b.c\":2,\"b.c.d\":3}}",
         "$.items[1].id\n{\"items\":[{\"id\":1},{\"id\":[2]}]}",
         "/a~1b/0/~0\n{\"a/b\":[{\"~\":true}]}",
-        "/a~,/~*=x,b\\=y\n{\"a,\":{\"*\":1}}",
+        "/a,/*=x,b=y\n{\"a,\":{\"*\":1}}",
         "a.0\n{\"a\":{\"0\":null}}");
   }
 

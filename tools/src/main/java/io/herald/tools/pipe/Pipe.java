@@ -211,6 +211,7 @@ public final class Pipe implements AutoCloseable {
     if (Output.GoneException.isNormal(failure)) {
       feed.decline();
     }
+    steps.forEach(Step::end);
     writer.outputClosing();
     try {
       output.close();

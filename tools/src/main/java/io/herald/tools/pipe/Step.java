@@ -38,4 +38,7 @@ public interface Step {
   default Duration delay() {
     return Duration.ZERO;
   }
+
+  /** Called after the last item. */
+  default void end() {}
 }

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * Finds files by shell patterns: {@code *} and {@code ?} within a name, {@code **} for any number
@@ -27,6 +28,7 @@ import java.util.regex.Pattern;
  */
 final class FilePatterns {
   private static final Pattern MAGIC = Pattern.compile("[*?\\[{]");
+  private static final Pattern SEPARATOR = Pattern.compile("(?<!\\\\),+ *(?![^{\\[]*[}\\]])");
   private static final String ANY_DIRECTORIES = "/**/";
 
   /** Each {@code **} doubles the number of matchers. */
@@ -45,14 +47,16 @@ final class FilePatterns {
    */
   FilePatterns(List<String> patterns, List<String> excludes, List<Path> own) {
     globs = patterns.stream().map(Glob::new).toList();
-    for (String exclude : excludes) {
-      PartOptions.require(
-          !exclude.matches("[^{\\[]*,.*"),
-          "--exclude=" + exclude + " is one pattern: repeat the option, or write [,] for a comma");
+    for (String exclude : excludes.stream().flatMap(FilePatterns::readings).toList()) {
       boolean isAnywhere = !exclude.contains("/") || exclude.startsWith("**/");
       excluded.add(matcher(isAnywhere ? ANY_DIRECTORIES + exclude : absolute(Path.of(exclude))));
     }
     own.forEach(file -> excluded.add(file.toAbsolutePath().normalize()::equals));
+  }
+
+  /** {@code a,b} may be one name or two, and shipping either could leak it. */
+  private static Stream<String> readings(String exclude) {
+    return Stream.concat(Stream.of(exclude), SEPARATOR.splitAsStream(exclude)).distinct();
   }
 
   private static String absolute(Path path) {

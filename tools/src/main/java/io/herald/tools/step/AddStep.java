@@ -5,8 +5,6 @@ import static io.herald.tools.pipe.PartOptions.require;
 import com.fasterxml.jackson.core.JsonPointer;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.common.net.HostName;
-import io.herald.common.text.JsonPath;
-import io.herald.common.text.SingleValue;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.LinkedHashMap;
@@ -63,7 +61,7 @@ public final class AddStep implements Step {
 
   @Override
   public void start() {
-    given.forEach((name, value) -> fields.put(key(name), SingleValue.parse(name, value)));
+    given.forEach((name, value) -> fields.put(key(name), value));
     if (hostField != null) {
       fields.put(key(hostField), HostName.get());
     }
@@ -79,12 +77,8 @@ public final class AddStep implements Step {
   private static String key(String name) {
     if (name.startsWith("/")) {
       require(name.lastIndexOf('/') == 0, "add: " + name + " is not a top-level field");
-      return JsonPointer.compile(JsonPath.parse(name).pointer()).getMatchingProperty();
+      return JsonPointer.compile(name).getMatchingProperty();
     }
-    require(
-        !name.matches(".*,.*| .*|.* "),
-        "add: '%s' must name one field; for a comma or an outer space, write it as a JSON Pointer"
-            .formatted(name));
     return name;
   }
 

@@ -4,72 +4,61 @@ import static io.herald.tools.pipe.PartOptions.require;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.common.text.JsonPath;
-import io.herald.tools.pipe.Item;
-import io.herald.tools.pipe.Step.RejectedException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The fields of {@code keep} or {@code drop}. Commas separate them, except within a JSON Pointer,
- * which ends only at the next one. The author of {@code /password,card} may still have meant two
- * fields, so a message that has either of them, and not the key with the comma, is rejected.
+ * The fields of {@code keep} or {@code drop}, separated by commas. A JSON Pointer may contain a
+ * comma too, so {@code /password,card} is one key in a message that has it, and otherwise two.
  */
 final class FieldList {
-  private static final Pattern SEPARATOR = Pattern.compile("(?<!~)[,;|]");
+  /** A path, and the fields that it lists if it has separators. */
+  private record Field(JsonPath whole, List<JsonPath> parts) {}
 
-  /** A key in a pointer, and the keys that it would mean as a list. */
-  private record Doubt(String pointer, String key, List<String> parts) {}
+  private final List<Field> fields = new ArrayList<>();
 
-  private final List<JsonPath> paths = new ArrayList<>();
-  private final List<Doubt> doubts = new ArrayList<>();
-
-  /** Throws IllegalArgumentException if a word is ambiguous whatever the messages are. */
+  /** Throws IllegalArgumentException for what would silently leave a field in the message. */
   FieldList(List<String> words) {
     for (String word : words) {
-      for (String name : word.split(word.startsWith("/") ? "(?<!~), *(?=/|$)" : " *, *", -1)) {
-        if (!name.isEmpty()) {
-          add(name);
-        }
-      }
+      split(word, word.startsWith("/") ? ", *(?=/|$)" : " *, *").forEach(this::add);
     }
-    require(!paths.isEmpty(), "keep and drop need at least one field");
+    require(!fields.isEmpty(), "keep and drop need at least one field");
+  }
+
+  private static Stream<String> split(String text, String separator) {
+    return Stream.of(text.split(separator, -1)).filter(name -> !name.isEmpty());
   }
 
   private void add(String name) {
     JsonPath path = JsonPath.parse(name);
     require(
         name.startsWith("/") || !name.matches(".*\\h.*"),
-        "'%s' is ambiguous: separate fields with commas, or write '%s' for one field"
+        "'%s' has a space: separate fields with commas, or write '%s' for one field"
             .formatted(name, path.pointer()));
-    paths.add(path);
-    for (String step : name.split("/", -1)) {
-      if (SEPARATOR.matcher(step).find()) {
-        String key = JsonPath.parse("/" + step).requiredName();
-        // A part such as user.email may be one key or two.
-        Stream<String> parts =
-            Stream.of("[,;|]", "[,;|.\\[]").flatMap(between -> Stream.of(key.split(between)));
-        doubts.add(new Doubt(name, key, parts.map(String::strip).distinct().toList()));
-      }
+    require(!name.matches(".*/\\*+(/.*)?"), "'" + name + "': keep and drop have no wildcards");
+    Stream<String> parts = split(name, " *[,;|] *| +(?=/)").filter(part -> !part.equals(name));
+    fields.add(new Field(path, parts.map(FieldList::part).toList()));
+  }
+
+  /** A part that is no path by itself, such as the end of {@code /size[w,h]}, is a plain key. */
+  private static JsonPath part(String text) {
+    try {
+      return JsonPath.parseLiterally(text);
+    } catch (IllegalArgumentException notAPath) {
+      return JsonPath.parseLiterally("/" + text);
     }
   }
 
-  List<JsonPath> paths() {
+  /** The paths that apply to a message; all that may apply if it is null. */
+  List<JsonPath> pathsIn(ObjectNode object) {
+    List<JsonPath> paths = new ArrayList<>();
+    for (Field field : fields) {
+      paths.add(field.whole());
+      if (!field.parts().isEmpty() && field.whole().find(object) == null) {
+        paths.addAll(field.parts());
+      }
+    }
     return paths;
-  }
-
-  /** The message's object, if it is clear which of its fields are meant. */
-  ObjectNode objectIn(Item item) throws RejectedException {
-    ObjectNode object = JsonBody.require(item);
-    for (Doubt doubt : doubts) {
-      if (object.findValue(doubt.key()) == null
-          && doubt.parts().stream().anyMatch(part -> object.findValue(part) != null)) {
-        throw new RejectedException(
-            "'%s' is ambiguous: give each field as a separate word, or write '%s' for one field"
-                .formatted(doubt.pointer(), SEPARATOR.matcher(doubt.pointer()).replaceAll("~$0")));
-      }
-    }
-    return object;
   }
 }

@@ -32,9 +32,9 @@ public final class FieldSteps {
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
-      ObjectNode whole = fields.objectIn(item);
+      ObjectNode whole = JsonBody.require(item);
       ObjectNode kept = JsonBody.empty();
-      for (JsonPath field : fields.paths()) {
+      for (JsonPath field : fields.pathsIn(whole)) {
         field.copy(whole, kept);
       }
       return Optional.of(item.withBody(JsonBody.bytes(kept)));
@@ -60,8 +60,8 @@ public final class FieldSteps {
 
     @Override
     public Optional<Item> apply(Item item) throws RejectedException {
-      ObjectNode object = fields.objectIn(item);
-      for (JsonPath field : fields.paths()) {
+      ObjectNode object = JsonBody.require(item);
+      for (JsonPath field : fields.pathsIn(object)) {
         field.remove(object);
       }
       return Optional.of(item.withBody(JsonBody.bytes(object)));

@@ -9,7 +9,6 @@ import com.google.re2j.PatternSyntaxException;
 import io.herald.common.text.FieldCondition;
 import io.herald.common.text.JsonPath;
 import io.herald.common.text.RegexSet;
-import io.herald.common.text.SingleValue;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.util.ArrayList;
@@ -17,6 +16,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
@@ -26,6 +27,9 @@ import picocli.CommandLine.Option;
  */
 @Command(name = "filter", description = "Pass only messages that meet all conditions.")
 public final class FilterStep implements Step {
+  private static final Logger LOG = LoggerFactory.getLogger(FilterStep.class);
+  private static final int MISSES_BEFORE_ADVICE = 100;
+
   @Option(
       names = "--field",
       paramLabel = "NAME[=VALUE]",
@@ -37,7 +41,7 @@ public final class FilterStep implements Step {
       names = "--field-match",
       paramLabel = "NAME=REGEX",
       description = "The value of the JSON field matches this regular expression.")
-  private final List<String> fieldMatches = new ArrayList<>();
+  private final List<FieldCondition> fieldMatches = new ArrayList<>();
 
   @Option(
       names = "--match",
@@ -52,6 +56,8 @@ public final class FilterStep implements Step {
   private final List<Pattern> ofBody = new ArrayList<>();
   private final List<JsonPath> paths = new ArrayList<>();
   private boolean isAscii;
+  private FieldCondition suspect; // looks like other syntax; null once a message has matched
+  private long seen;
 
   @Override
   public void start() {
@@ -65,15 +71,18 @@ public final class FilterStep implements Step {
     for (FieldCondition condition : fields) {
       JsonPath path = condition.path();
       paths.add(path);
+      suspect(condition, condition.toString());
       ofObject.add(
           condition.value() == null
               ? object -> path.find(object) != null
               : object -> condition.value().equals(path.text(object)));
     }
-    for (String condition : fieldMatches) {
-      Pattern pattern = pattern(regexIn(condition));
-      JsonPath path = FieldCondition.pathIn(condition);
+    for (FieldCondition condition : fieldMatches) {
+      require(condition.value() != null, "filter: --field-match " + condition + " needs =REGEX");
+      Pattern pattern = pattern(condition.value());
+      JsonPath path = condition.path();
       paths.add(path);
+      suspect(condition, condition.toString().replaceAll("[|*]", ""));
       ofObject.add(
           object -> {
             String text = path.text(object);
@@ -82,18 +91,8 @@ public final class FilterStep implements Step {
     }
   }
 
-  /** Rejects what is valid as a regex, but would silently match nothing that its author meant. */
-  private static String regexIn(String condition) {
-    String option = "filter: --field-match " + condition;
-    String[] parts = condition.split("=", 2);
-    require(parts.length == 2 && !parts[0].isEmpty(), option + " is not NAME=REGEX");
-    String regex = parts[1];
-    var unused = SingleValue.parse(parts[0], regex); // RE2 reads the backslash itself
-    require(!regex.matches("[=~].*"), option + " must have = alone; escape a literal ~ or =");
-    require(
-        !regex.matches("\\^?\\(?[\\w.-]++(,[\\w.-]++)++\\)?\\$?"),
-        option + " is ambiguous: separate alternatives with |, or write \\, for a comma");
-    return regex;
+  private void suspect(FieldCondition condition, String literalText) {
+    suspect = FieldCondition.looksLikeSyntax(literalText) ? condition : suspect;
   }
 
   private static Pattern pattern(String regex) {
@@ -110,7 +109,19 @@ public final class FilterStep implements Step {
     if (!isMatch && !isAscii) { // the letter may be there in another encoding
       JsonBody.requireUtf8(item);
     }
+    suspect = isMatch ? null : suspect;
+    if (++seen == MISSES_BEFORE_ADVICE) {
+      end();
+    }
     return isMatch == isInverted ? Optional.empty() : Optional.of(item);
+  }
+
+  @Override
+  public void end() {
+    if (suspect != null && seen > 0) {
+      LOG.warn("filter: {}", FieldCondition.advice(suspect.toString()));
+      suspect = null;
+    }
   }
 
   private boolean meetsAll(Item item) throws RejectedException {

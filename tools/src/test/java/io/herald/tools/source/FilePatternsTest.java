@@ -65,9 +65,10 @@ class FilePatternsTest {
   }
 
   @Test
-  void aListOfExclusionsIsNotTakenForOneName() throws IOException {
-    assertThatThrownBy(() -> find("**/*.log", "top.log,mid.log"))
-        .hasMessageContaining("repeat the option");
+  void anExclusionWithACommaIsBothANameAndAList() throws IOException {
+    Files.createFile(root.resolve("top.log,mid.log"));
+    assertThat(find("**/*.log", "top.log,mid.log")).containsExactly("deep.log");
+    Files.delete(root.resolve("top.log,mid.log"));
     assertThat(find("**/*.log", "{top,mid}.log")).containsExactly("deep.log");
   }
 

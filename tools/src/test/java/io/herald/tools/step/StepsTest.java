@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 
+import io.herald.testkit.CapturedLog;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Receipt;
@@ -173,16 +174,11 @@ class StepsTest {
 
   @Test
   void otherListsAndOperatorsAreRejected() {
-    for (String word :
-        new String[] {"a b", "a;b", "user.{a,b}", "pass*", "“a”", "/a /b", "/a;/b", "/a/*/b"}) {
+    for (String word : List.of("a b", "a;b", "user.{a,b}", "pass*", "“a”", "/a/*/b")) {
       assertThatThrownBy(() -> step(new DropStep(), word)).hasMessageContaining("/");
     }
     assertThatThrownBy(() -> step(new FilterStep(), "--field=level!=info"))
         .hasMessageContaining("'level!' must name one field");
-    assertThatThrownBy(() -> step(new FilterStep(), "--field-match=level=~err"))
-        .hasMessageContaining("= alone");
-    assertThatThrownBy(() -> step(new AddStep(), "--field=site=a,env=b"))
-        .hasMessageContaining("second NAME=VALUE");
     assertThatThrownBy(() -> step(new AddStep(), "--field=/a/b=x"))
         .hasMessageContaining("not a top-level field");
     assertThatThrownBy(() -> step(new TopicStep(), "all", "--match=orders,refunds"))
@@ -197,46 +193,45 @@ class StepsTest {
           /password,card      # {"password":1,"card":2}
           /password, card     # {"card":2}
           /password;card      # {"password":1}
-          /user/password,card # {"user":[{"card":2}]}
-          /pin,user.email     # {"user":{"email":1}}
+          /password /card     # {"password":1,"card":2}
           /pin,user.email     # {"user.email":1}
+          /size[w,h]          # {"size[w,h]":1}
+          /a,b,/c             # {"a,b":1,"c":2}
           """)
-  void aPointerThatMayBeAListPassesNoneOfItsFields(String word, String body) throws Exception {
-    for (Step step : List.of(step(new DropStep(), word), step(new KeepStep(), word))) {
-      assertThatThrownBy(() -> step.apply(item(body)))
-          .isInstanceOf(RejectedException.class)
-          .hasMessageContaining("give each field as a separate word");
-    }
+  void aPointerIsAListUnlessTheMessageHasThatKey(String word, String body) throws Exception {
+    assertThat(changed(step(new DropStep(), word), body)).isEqualTo("{}");
+    assertThat(changed(step(new KeepStep(), word), body)).isEqualTo(body);
   }
 
-  @Test
-  void aPointerCanNameAnyKey() throws Exception {
-    assertThat(changed(step(new DropStep(), "/a,b"), "{\"c\":1}")).isEqualTo("{\"c\":1}");
-    assertThat(changed(step(new DropStep(), "/a~,b"), "{\"a\":1}")).isEqualTo("{\"a\":1}");
-    assertThat(changed(step(new DropStep(), "/a~,/~*,/b"), "{\"a,\":{\"*\":1,\"c\":2},\"b\":3}"))
-        .isEqualTo("{\"a,\":{\"c\":2}}");
-    assertThat(changed(step(new AddStep(), "--field=/a,b=x,c\\=y", "--topic=/t"), "{}"))
-        .isEqualTo("{\"t\":\"orders\",\"a,b\":\"x,c=y\"}");
+  @ParameterizedTest
+  @ValueSource(strings = {"<a1@example.com>", "12,50", "retrying, attempt=3", "=x", "~x"})
+  void aValueIsTakenAsWritten(String value) throws Exception {
+    String body = changed(step(new AddStep(), "--field=a=" + value), "{}");
+    assertThat(body).isEqualTo("{\"a\":\"" + value + "\"}");
+    for (String option : List.of("--field=a=", "--field-match=a=")) {
+      assertThat(step(new FilterStep(), option + value).apply(item(body))).isPresent();
+    }
   }
 
   @ParameterizedTest
   @CsvSource(
       delimiter = '#',
-      textBlock =
-          """
-          a=x,b=y         # a=x,b\\=y      # x,b=y   # second NAME=VALUE
-          /a=^(x|z),/b=y  # /a=(z,/b=y)    # z,/b=y  # second NAME=VALUE
-          a=x|b=y         # a=(x|b=y)      # b=y     # second NAME=VALUE
-          a=x,y           # a=x\\,y        # x,y     # separate alternatives with |
-          /a=~x           # /a=\\~x        # ~x      # = alone
-          /a!=x           # /a=x{1,2}      # x       # write ~ before it
-          """)
-  void aRegexThatLooksLikeOtherSyntaxMustBeMarked(
-      String ambiguous, String marked, String value, String advice) throws Exception {
-    assertThatThrownBy(() -> step(new FilterStep(), "--field-match=" + ambiguous))
-        .hasMessageContaining(advice);
-    Item item = item("{\"a\":\"" + value + "\"}");
-    assertThat(step(new FilterStep(), "--field-match=" + marked).apply(item)).contains(item);
+      value = {
+        "--field=level=error,warn       # 1",
+        "--field-match=level=error,warn # 1",
+        "--field-match=level=info|warn  # 0",
+        "--field-match=level=r{1,2}     # 0",
+        "--field=level=warn             # 0"
+      })
+  void aListThatHasMatchedNothingGetsAdvice(String option, int warnings) throws Exception {
+    try (CapturedLog log = CapturedLog.of(FilterStep.class)) {
+      Step filter = step(new FilterStep(), option);
+      var unused = filter.apply(item(JSON));
+      filter.end();
+      assertThat(log.lines())
+          .filteredOn(line -> line.contains(option.split("=", 2)[1]))
+          .hasSize(warnings);
+    }
   }
 
   private static Item latin(String body) {
