@@ -230,13 +230,14 @@ class PublishOptionsTest {
       delimiter = '|',
       value = {
         "color=17 | BAD_OPTION color: unknown option; the options are key, once, at, replace,"
-            + " cancel and header.NAME | BAD_OPTION color: unknown option; the options are defer,"
-            + " at, key, once, replace and header.NAME",
+            + " cancel and header.NAME | OK",
+        "source=web t=1 a=2 timestamp=3 _at=4 | BAD_OPTION source: unknown option | OK",
+        "key=k cancle=true | BAD_OPTION cancle: unknown option"
+            + " | BAD_OPTION cancle: unknown option; did you mean POST /message/cancel?",
         "format=json trace_id=1 _=2 | BAD_OPTION format: unknown option | OK",
         "delay=5 | BAD_OPTION delay: unknown option; use DPUB"
             + " | BAD_OPTION delay: unknown option; did you mean defer?",
-        "_whatever 0 | OK | BAD_OPTION 0: unknown option;"
-            + " the options are defer, at, key, once, replace and header.NAME",
+        "_whatever 0 | OK | OK",
         "key=John _Smith | BAD_OPTION _Smith: not an option; write a space as %20 | OK",
         "key=a&once=b | BAD_OPTION key: separate options with spaces | OK",
         "key=100% | BAD_KEY key: must be URL-encoded | INVALID_REQUEST"

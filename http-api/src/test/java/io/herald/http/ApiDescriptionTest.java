@@ -116,8 +116,6 @@ class ApiDescriptionTest {
           NSQD   | POST | /channel/create?topic=t&channel=c&form=end | form: unknown parameter; did you mean from?
           NSQD   | POST | /channel/empty?topic=t&channel=c&dry_run=true | dry_run: unknown parameter
           NSQD   | POST | /topic/delete?topic=t&clustr=true        | clustr: unknown parameter; did you mean cluster?
-          NSQD   | POST | /channel/pause?topic=t&channel=c&until=9 | until: unknown parameter
-          NSQD   | POST | /channel/empty?topic=t&channel=c&before=9 | before: unknown parameter
           LOOKUP | POST | /topic/create?topic=t&ordered=true       | ordered: unknown parameter
           LOOKUP | POST | /cluster/drain?untill=empty              | untill: unknown parameter; did you mean until?
           """)
@@ -131,7 +129,7 @@ class ApiDescriptionTest {
 
   @Test
   void nsqsEndpointsIgnoreOtherParameters() {
-    assertThat(nsqd.probe().post("/topic/create?topic=u&format=json&_=1", "").code())
+    assertThat(nsqd.probe().post("/topic/create?topic=u&format=json&_=1&source=web", "").code())
         .isEqualTo(200);
     assertThat(nsqd.probe().get("/stats?formt=json&locale_id=1").code()).isEqualTo(200);
     assertThat(nsqd.probe().get("/ping?a;b").code()).isEqualTo(200);

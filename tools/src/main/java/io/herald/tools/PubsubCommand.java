@@ -29,7 +29,6 @@ import io.herald.client.akka.NsqStreams;
 import io.herald.common.http.BrowserCheck;
 import io.herald.common.net.KeepAlive;
 import io.herald.common.text.GoDuration;
-import io.herald.protocol.command.HarmlessParameters;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.ServerOptions;
 import io.herald.tools.source.BrokerOptions;
@@ -214,12 +213,6 @@ final class PubsubCommand extends Tool implements ServerOptions.User {
       return rejected(
           StatusCodes.BAD_REQUEST.intValue(),
           topic.isEmpty() ? "MISSING_ARG_TOPIC" : "MISSING_ARG_CHANNEL");
-    }
-    for (String name : query.toMap().keySet()) {
-      if (!name.equals("topic") && !name.equals("channel") && !HarmlessParameters.contains(name)) {
-        return rejected(
-            StatusCodes.BAD_REQUEST.intValue(), "BAD_OPTION: the parameters are topic and channel");
-      }
     }
     Consumer.Builder consumer;
     try {

@@ -14,9 +14,9 @@ public final class NameSuggestion {
 
   /**
    * The known name that this one is almost certainly meant to be: it differs only in case, in
-   * {@code -} and {@code _}, and by one edit (two if it has eight or more characters). A new first
-   * letter usually makes another word ({@code nonce} is not {@code once}), so it does not count as
-   * a typo. Use this where other unknown names must be ignored.
+   * {@code -} and {@code _}, and by one edit (two from eight characters, none below three). A new
+   * first letter usually makes another word ({@code nonce} is not {@code once}), so it does not
+   * count as a typo. Use this where other unknown names must be ignored.
    */
   public static Optional<String> resembled(String name, Collection<String> known) {
     String given = plain(name);
@@ -26,7 +26,7 @@ public final class NameSuggestion {
   }
 
   private static boolean resembles(String given, String known) {
-    int editsMax = known.length() >= LONG_NAME ? 2 : 1;
+    int editsMax = known.length() >= LONG_NAME ? 2 : known.length() > 2 ? 1 : 0;
     if (Math.abs(given.length() - known.length()) > editsMax) {
       return false; // also bounds the work for a huge name
     }

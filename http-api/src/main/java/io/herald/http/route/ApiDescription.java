@@ -8,7 +8,6 @@ import io.herald.config.Setting;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.server.Lazy;
-import io.herald.protocol.command.HarmlessParameters;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -36,21 +35,6 @@ public enum ApiDescription {
   /** The placeholders for the runtime settings. */
   static final Map<String, RuntimeSettings> SETTINGS =
       Map.of("TOPIC_SETTINGS", RuntimeSettings.TOPIC, "CHANNEL_SETTINGS", RuntimeSettings.CHANNEL);
-
-  /** The parameters of Youzan's changes, and two that Herald's own tools pass on. */
-  private static final Set<String> IGNORED_IN_CHANGES =
-      Set.of(
-          "partition",
-          "replicator",
-          "suggestload",
-          "syncdisk",
-          "retention",
-          "multipart",
-          "extend",
-          "disable_channel_auto_create",
-          "force",
-          "confirm",
-          "name_only");
 
   private static final String CLUSTER = "cluster";
   private static final int ALIASES_MAX = 1000;
@@ -104,16 +88,11 @@ public enum ApiDescription {
    *
    * @param guarded for an endpoint that ignores unknown parameters, the names that none may
    *     resemble
-   * @param isChange whether it changes a topic or a channel
    * @param hasSettings whether the handler takes all other parameters as settings and checks them
    */
   private record Parameters(
-      List<String> accepted,
-      List<String> guarded,
-      boolean isOwn,
-      boolean isChange,
-      boolean hasSettings) {
-    static Parameters of(String route, JsonNode operation) {
+      List<String> accepted, List<String> guarded, boolean isOwn, boolean hasSettings) {
+    static Parameters of(JsonNode operation) {
       List<String> accepted = new ArrayList<>();
       List<String> guarded = new ArrayList<>();
       operation.path("query").fieldNames().forEachRemaining(key -> accepted.addAll(names(key)));
@@ -123,8 +102,7 @@ public enum ApiDescription {
         guarded.add(CLUSTER);
       }
       boolean hasSettings = SETTINGS.keySet().stream().anyMatch(operation.path("query")::has);
-      boolean isChange = route.matches("POST /(topic|channel)/.*");
-      return new Parameters(accepted, guarded, !operation.has("origin"), isChange, hasSettings);
+      return new Parameters(accepted, guarded, !operation.has("origin"), hasSettings);
     }
 
     private static List<String> names(String key) {
@@ -144,14 +122,9 @@ public enum ApiDescription {
         if (!"true".equals(query.get(CLUSTER))) {
           throw HttpError.invalid("node: requires cluster=true");
         }
-      } else if (isOwn ? !hasSettings : !mayIgnore(name)) {
+      } else if (isOwn ? !hasSettings : NameSuggestion.resembled(name, guarded).isPresent()) {
         throw unknown(name.substring(0, Math.min(name.length(), SHOWN_LENGTH_MAX)));
       }
-    }
-
-    private boolean mayIgnore(String name) {
-      return NameSuggestion.resembled(name, guarded).isEmpty()
-          && (!isChange || IGNORED_IN_CHANGES.contains(name) || HarmlessParameters.contains(name));
     }
 
     private HttpError unknown(String name) {
@@ -171,7 +144,7 @@ public enum ApiDescription {
     for (ApiDescription port : values()) {
       for (Map.Entry<String, JsonNode> each : port.operations(source).properties()) {
         String route = each.getKey().replaceAll("\\{\\w+}", ":");
-        all.put(port.section + " " + route, Parameters.of(route, each.getValue()));
+        all.put(port.section + " " + route, Parameters.of(each.getValue()));
       }
     }
     return all;

@@ -31,7 +31,7 @@ description: |
 
   **Compressed requests.** Every endpoint that takes a body accepts `Content-Encoding: gzip`, `deflate` or `zstd`. Size limits apply to the decompressed body. A truncated or corrupt body gets 400 `BAD_ENCODING`, and any other encoding gets 415 `UNSUPPORTED_ENCODING` with an `Accept-Encoding` header.
 
-  **Unknown parameters.** Herald's own endpoints reject them with 400. So do publishes and changes of a topic or channel, except for those that NSQ's and Youzan's clients send, `access_token`, `token`, `api_key`, `apikey`, and names that begin with `_`. NSQ's other endpoints ignore them, unless they resemble one of Herald's parameters. Requests to publish or consume also reject unknown `Herald-` headers.
+  **Unknown parameters.** Herald's own endpoints reject them with 400. NSQ's endpoints ignore them, as nsqd does, unless they resemble one of that endpoint's own parameters, such as `onec` or `delay` in a publish. Requests to publish or consume also reject unknown `Herald-` headers.
 
   **All nodes.** Some operations accept `cluster=true`. The node then forwards the request to every node that is concerned, or only to `node=HOST:PORT`, and returns `{"answers":{NODE:RESPONSE},"problems":[NodeError]}`. The status is 207 if there are problems, and errors always have Herald's form. Because the response type differs, these variants are described separately, at `/openapi.json?scope=cluster`.
 

@@ -155,7 +155,10 @@ public final class PublishParameters {
     return isOption;
   }
 
-  /** Parses the raw query of an HTTP publish. Only {@link HarmlessParameters} are ignored. */
+  /**
+   * Parses the raw query of an HTTP publish. Like nsqd, it ignores unknown parameters, unless they
+   * are near misses.
+   */
   public static PublishParameters ofQuery(String rawQuery) throws Invalid {
     PublishParameters parameters = new PublishParameters();
     byte[] query = rawQuery.getBytes(UTF_8);
@@ -163,18 +166,22 @@ public final class PublishParameters {
       int to = indexOf('&', query, from, query.length);
       int equals = indexOf('=', query, from, to);
       String name = lenient(query, from, equals);
-      if (!OF_ROUTES.contains(name)
-          && !parameters.add(name, query, from, equals, to)
-          && !HarmlessParameters.contains(name)) {
-        String hint =
-            meant(name)
-                .map(each -> "did you mean " + each + "?")
-                .orElse("the options are defer, at, key, once, replace and header.NAME");
-        throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; " + hint);
+      if (!OF_ROUTES.contains(name) && !parameters.add(name, query, from, equals, to)) {
+        rejectNearMiss(name);
       }
       from = to + 1;
     }
     return parameters;
+  }
+
+  /** A name that begins with an underscore is never Herald's, like jQuery's cache buster. */
+  private static void rejectNearMiss(String name) throws Invalid {
+    Optional<String> meant =
+        meant(name).or(() -> NameSuggestion.resembled(name, List.of("partition", CANCEL)));
+    if (meant.isPresent() && !name.startsWith("_")) {
+      String hint = meant.get().equals(CANCEL) ? "POST /message/cancel" : meant.get();
+      throw new Invalid(ErrorCode.E_BAD_OPTION, name, "unknown option; did you mean " + hint + "?");
+    }
   }
 
   /** Adds {@code NAME=VALUE}, or returns false if the name is not that of an option. */
