@@ -15,7 +15,6 @@ import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.regex.Pattern;
 import org.apache.commons.io.ByteOrderMark;
 import org.apache.commons.io.input.BOMInputStream;
 
@@ -26,9 +25,6 @@ import org.apache.commons.io.input.BOMInputStream;
 public final class TextFile {
   /** The size limit for a file of settings, keys or tokens. */
   public static final int BYTES_MAX = 4 << 20;
-
-  /** Joining files with {@code cat} leaves the marks of the later ones at the start of a line. */
-  private static final Pattern JOINED_MARK = Pattern.compile("(?m)^\uFEFF");
 
   /** A charset, and the length of the byte order mark that announced it; 0 if there is none. */
   public record Encoding(Charset charset, int markBytes) {}
@@ -87,7 +83,7 @@ public final class TextFile {
     if (isMalformed) {
       throw notText(name, text, "is not valid " + encoding.charset());
     }
-    return JOINED_MARK.matcher(text).replaceAll("");
+    return text;
   }
 
   /** The encoding of a file that starts with these bytes; the first three are enough. */

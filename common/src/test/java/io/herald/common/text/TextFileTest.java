@@ -36,8 +36,9 @@ class TextFileTest {
   }
 
   @Test
-  void joinedFilesLoseAllTheirMarks() throws IOException {
-    assertThat(TextFile.decode("a", "\uFEFFa\n\uFEFFb\n".getBytes(UTF_8))).isEqualTo("a\nb\n");
+  void onlyTheFirstMarkIsRemoved() throws IOException {
+    assertThat(TextFile.decode("a", "\uFEFFa\n\uFEFFb\n".getBytes(UTF_8)))
+        .isEqualTo("a\n\uFEFFb\n");
   }
 
   @Test

@@ -64,10 +64,6 @@ final class LineLimit implements AutoCloseable {
     this.source = source;
   }
 
-  Object source() {
-    return source;
-  }
-
   LineBuffer buffer() {
     return buffer(1, 0);
   }

@@ -1,15 +1,10 @@
 package io.herald.tools.source;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.charset.CharacterCodingException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Turns the bytes of a file or of standard input into messages. Not thread-safe. */
 final class LineReader {
-  private static final Logger LOG = LoggerFactory.getLogger(LineReader.class);
-
   /** Receives the outcome for the bytes from the offset {@code from} up to {@code next}. */
   interface Messages {
     /** {@code message} is null if there is nothing to deliver. */
@@ -57,9 +52,6 @@ final class LineReader {
     if (line == null && limit.last() != null) {
       limit.last().convertFrom(encoding.charset());
     }
-    if (from == 0 && encoding.carriageReturn() != null) {
-      checkFirstLine(text);
-    }
     if (joiner != null) {
       joiner.add(from, next, text, records(messages));
     } else if (text == line) {
@@ -67,17 +59,6 @@ final class LineReader {
     } else {
       converted.add(text, 0, text.length);
       addRecord(from, next, converted.take(), messages);
-    }
-  }
-
-  /** Such bytes may be meant, so the line is delivered as it is. */
-  private void checkFirstLine(byte[] line) {
-    String text =
-        line != null ? new String(line, UTF_8) : limit.last() == null ? "" : limit.last().head();
-    if (text.indexOf(0) >= 0) {
-      LOG.warn("{} has zero bytes; if it is UTF-16 or UTF-32, set --encoding", limit.source());
-    } else if (text.indexOf('\r') >= 0) {
-      LOG.warn("{} has carriage returns within a line; only LF or CRLF ends one", limit.source());
     }
   }
 

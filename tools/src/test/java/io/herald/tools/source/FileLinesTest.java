@@ -9,7 +9,6 @@ import static java.nio.file.StandardOpenOption.CREATE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.herald.testkit.CapturedLog;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -142,19 +141,5 @@ class FileLinesTest extends FollowedFilesFixture {
     assertThat(lines(files)).containsExactly("good");
     assertThat(losses).hasSize(1);
     assertThat(lines(restart(files, "app.log"))).containsExactly("too long");
-  }
-
-  @Test
-  void aFileWhoseLinesAreProbablyMisreadIsReported() throws IOException {
-    try (CapturedLog log = CapturedLog.of(LineReader.class)) {
-      write("mac.log", "one\rtwo\r\n");
-      Files.writeString(directory.resolve("wide.log"), "one\ntwo\n", UTF_16LE);
-      write("windows.log", "one\r\ntwo\r\n");
-      lines(follow("*.log", false));
-      assertThat(ownLines(log))
-          .satisfiesExactlyInAnyOrder(
-              line -> assertThat(line).contains("mac.log has carriage returns"),
-              line -> assertThat(line).contains("wide.log has zero bytes", "--encoding"));
-    }
   }
 }
