@@ -30,6 +30,7 @@ import io.herald.tools.step.FilterStep;
 import io.herald.tools.step.LimitStep;
 import io.herald.tools.step.SampleStep;
 import io.herald.tools.step.TopicStep;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -122,7 +123,28 @@ record PipeText(Input input, List<Step> steps, Output output) {
         .noneMatch(ServerOptions.User.class::isInstance)) {
       requireNoSecurityFlags(command);
     }
-    return new PipeText(MergedInput.of(inputs), steps, output);
+    return of(inputs, steps, output, words);
+  }
+
+  private static PipeText of(List<Input> inputs, List<Step> steps, Output to, List<String> words) {
+    for (Input input : inputs) {
+      if (input instanceof FilesInput files) {
+        files.route(() -> route(words, to));
+      }
+    }
+    return new PipeText(MergedInput.of(inputs), steps, to);
+  }
+
+  /** The words after the inputs, and the directory or the servers that they may leave unsaid. */
+  static List<?> route(List<String> words, Output output) {
+    return List.of(
+        words.stream().dropWhile(word -> !word.equals("then") && !word.equals("to")).toList(),
+        output instanceof FileOutput || output instanceof TarOutput
+            ? Path.of("").toAbsolutePath()
+            : "",
+        output instanceof ServerOptions.User user
+            ? user.server().orElseThrow().servers().stream().map(ServerOptions.Server::url).toList()
+            : "");
   }
 
   private static void requireNoSecurityFlags(CommandLine command) {

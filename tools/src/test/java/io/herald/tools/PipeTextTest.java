@@ -35,6 +35,22 @@ class PipeTextTest {
         .isInstanceOf(MergedInput.class);
   }
 
+  /** The route names a pipe's default positions file, so two pipes with one would lose lines. */
+  @Test
+  void theRouteDependsOnTheStepsAndTheDestination() {
+    assertThat(route("from files a --close-idle=1s to null"))
+        .isEqualTo(route("from files a to null"));
+    assertThat(route("from files a then drop b to null"))
+        .isNotEqualTo(route("from files a to null"));
+    assertThat(route("from files a to topic -s hq")).contains("http://hq:4151");
+    assertThat(route("from files a to tar --output-dir=b"))
+        .contains(System.getProperty("user.dir"));
+  }
+
+  private String route(String text) {
+    return PipeText.route(Words.of(text), parse(text).output()).toString();
+  }
+
   @Test
   void errorsNameTheProblem() {
     assertThatThrownBy(() -> parse("from nothing to stdout"))

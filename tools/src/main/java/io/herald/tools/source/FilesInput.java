@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.LockedFile;
+import io.herald.common.file.PrivateFiles;
 import io.herald.common.format.FileFormat;
 import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Feed;
@@ -24,8 +25,11 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -75,8 +79,11 @@ public final class FilesInput implements Input {
   @Option(
       names = "--positions",
       paramLabel = "FILE",
-      description = "File that stores the read positions, to resume after a restart.")
-  private Path positionsFile;
+      description = {
+        "File that stores the read positions, to resume after a restart.",
+        "By default, each pipe has its own in ~/.local/state/herald."
+      })
+  private Path named;
 
   @Option(
       names = "--start",
@@ -133,6 +140,9 @@ public final class FilesInput implements Input {
   private final CountDownLatch closed = new CountDownLatch(1);
   private final byte[] bytes = new byte[READ_BYTES];
   private final Path newRejects = Rejects.defaultFile("files");
+  private final Path state;
+  private Supplier<List<?>> route = List::of;
+  private Path positionsFile;
   private Window window;
   private Rejects rejects;
   private Positions positions;
@@ -141,44 +151,71 @@ public final class FilesInput implements Input {
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
   private boolean isBehind; // the positions file is out of date
 
+  public FilesInput() {
+    this(stateDirectory(System.getenv()));
+  }
+
+  /** {@code state} is the directory for default positions files. */
+  FilesInput(Path state) {
+    this.state = state;
+  }
+
+  private static Path stateDirectory(Map<String, String> variables) {
+    String home = variables.getOrDefault("HOME", System.getProperty("user.home"));
+    String named = variables.getOrDefault("XDG_STATE_HOME", "");
+    return Path.of(named.isEmpty() ? home + "/.local/state" : named, "herald");
+  }
+
+  /** Tells this pipe from others that read the same files, which must not share its positions. */
+  public void route(Supplier<List<?>> stepsAndDestination) {
+    route = stepsAndDestination;
+  }
+
   @Override
   public void check() {
     var unused = patterns();
   }
 
+  private Path defaultPositions() {
+    List<Path> read =
+        patterns.stream().map(each -> Path.of(each).toAbsolutePath().normalize()).sorted().toList();
+    byte[] pipe = List.of(read, topic, route.get()).toString().getBytes(UTF_8);
+    return state.resolve(UUID.nameUUIDFromBytes(pipe) + ".positions");
+  }
+
   private FilePatterns patterns() {
+    positionsFile = named == null ? defaultPositions() : named;
     List<Path> own = new ArrayList<>();
-    if (positionsFile != null) {
-      own.add(positionsFile);
-      own.add(Positions.sibling(positionsFile, Positions.LOCK));
-      own.add(DurableFile.temporary(positionsFile));
-    }
+    own.add(positionsFile);
+    own.add(Positions.sibling(positionsFile, Positions.LOCK));
+    own.add(DurableFile.temporary(positionsFile));
     own.add(options.rejectsFile() == null ? defaultRejects() : options.rejectsFile());
     return new FilePatterns(patterns, excludes, own);
   }
 
   private Path defaultRejects() {
-    return positionsFile == null ? newRejects : Positions.sibling(positionsFile, ".rejects");
+    return named == null ? newRejects : Positions.sibling(named, ".rejects");
   }
 
   @Override
   public void start(Feed feed) throws IOException {
+    FilePatterns followed = patterns();
+    if (named == null) {
+      try {
+        PrivateFiles.createDirectories(state);
+      } catch (IOException e) {
+        throw new IOException("cannot create " + state + "; name a file with --positions", e);
+      }
+      LOG.info("the read positions are in {}; delete it to read all files again", positionsFile);
+    }
     window = options.window();
     rejects = new Rejects(options.rejectsFile(), defaultRejects(), (byte) '\n', feed::fail);
     positions = new Positions(positionsFile);
     Duration lastLineWait = Collections.max(List.of(idle, ExistingFile.TICK));
     FollowedFile.Target target =
-        new FollowedFile.Target(
-            window,
-            rejects,
-            feed,
-            positionsFile != null,
-            options,
-            records,
-            lastLineWait,
-            withHeaders);
+        new FollowedFile.Target(window, rejects, feed, options, records, lastLineWait, withHeaders);
     boolean startsAtEnd = start == Start.END && positions.areNew();
-    files = new FollowedFiles(patterns(), target, topic, startsAtEnd, idle, openMax);
+    files = new FollowedFiles(followed, target, topic, startsAtEnd, idle, openMax);
     if (!positions.areNew()) {
       files.restore(
           positions.read(), positions.writtenAt().minus(scanEvery.multipliedBy(SCAN_STRETCH_MAX)));
@@ -302,10 +339,10 @@ public final class FilesInput implements Input {
     private final LockedFile lock;
     private List<FilePosition> written; // null before the first write
 
-    /** Locks the file for this process; {@code file} is null if positions are not saved. */
+    /** Locks the file for this process. */
     Positions(Path file) throws IOException {
-      this.file = file == null ? null : file.toAbsolutePath();
-      this.lock = file == null ? null : lock(this.file);
+      this.file = file.toAbsolutePath();
+      this.lock = lock(this.file);
     }
 
     static Path sibling(Path file, String suffix) {
@@ -322,7 +359,7 @@ public final class FilesInput implements Input {
      * Whether the positions file does not exist yet. It is created even if there are no positions.
      */
     boolean areNew() throws IOException {
-      return file == null || !FileStatus.exists(file);
+      return !FileStatus.exists(file);
     }
 
     Instant writtenAt() throws IOException {
@@ -349,7 +386,7 @@ public final class FilesInput implements Input {
      * positions. Does nothing if the positions have not changed.
      */
     void write(List<FilePosition> positions) throws IOException {
-      if (file == null || positions.equals(written)) {
+      if (positions.equals(written)) {
         return;
       }
       StringBuilder text = new StringBuilder();
@@ -363,9 +400,7 @@ public final class FilesInput implements Input {
 
     @Override
     public void close() throws IOException {
-      if (lock != null) {
-        lock.close();
-      }
+      lock.close();
     }
   }
 }

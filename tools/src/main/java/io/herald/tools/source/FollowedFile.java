@@ -56,7 +56,6 @@ final class FollowedFile {
       Window window,
       Rejects rejects,
       Feed feed,
-      boolean savesPositions,
       LineOptions options,
       RecordOptions records,
       Duration lastLineWait,
@@ -730,11 +729,10 @@ final class FollowedFile {
       return;
     }
     ExistingFile there = ExistingFile.at(path);
-    boolean isDeleted = there == null || !there.key().equals(key);
-    if (isDeleted || !target.savesPositions()) {
+    if (there == null || !there.key().equals(key)) {
       reader.end(new Unsent());
       readTo = reader.readTo();
-      isComplete = isDeleted;
+      isComplete = true;
     }
   }
 
@@ -899,7 +897,7 @@ final class FollowedFile {
      */
     @Override
     public boolean postpone(Duration delay) {
-      if (!target.savesPositions() || !target.window().isClosed()) {
+      if (!target.window().isClosed()) {
         return false;
       }
       target.window().remove(length);
@@ -918,7 +916,7 @@ final class FollowedFile {
      */
     void save(Rejects.Content content, String reason) {
       String name = "the line at byte " + from + " of " + path;
-      if (target.rejects().keep(name, content, reason) || !target.savesPositions()) {
+      if (target.rejects().keep(name, content, reason)) {
         done();
       }
     }

@@ -354,7 +354,7 @@ final class FollowedFiles implements AutoCloseable {
   void saveLastLines() {
     for (FollowedLog log : logs.values()) {
       for (FollowedFile file : log.files()) {
-        if (!target.savesPositions() || !log.hasCopyOf(file)) {
+        if (!log.hasCopyOf(file)) {
           attempt(file.path(), file::saveLastLine);
         }
       }

@@ -8,6 +8,7 @@ import io.herald.tools.pipe.Pipe;
 import io.herald.tools.pipe.Step;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
 import java.util.Optional;
@@ -38,6 +39,27 @@ class FilesInputTest {
     assertThat(output.texts()).containsExactly("good", "last");
     assertThat(Files.readAllLines(directory.resolve("positions.rejects")))
         .containsExactly(tooLong, "bad");
+  }
+
+  @Test
+  void byDefaultEachPipeResumesWhereItStopped(@TempDir Path directory) throws Exception {
+    Path log = Files.writeString(directory.resolve("app.log"), "one\ntw");
+    assertThat(ship(log, "to a", 1)).containsExactly("one");
+    Files.writeString(log, "o\nthree\n", StandardOpenOption.APPEND);
+    assertThat(ship(log, "to a", 2)).containsExactly("two", "three");
+    assertThat(ship(log, "to b", 3)).containsExactly("one", "two", "three");
+  }
+
+  private static List<String> ship(Path log, String route, int count) throws Exception {
+    FilesInput input = new FilesInput(log.resolveSibling("state"));
+    PartOptions.commandLine(input).parseArgs(log.toString(), "--close-idle=1h");
+    input.route(() -> List.of(route));
+    Collected output = new Collected();
+    try (Pipe pipe = Pipe.start(input, List.of(), output)) {
+      output.await(count);
+      assertThat(pipe.stats().rejected()).isZero();
+    }
+    return output.texts();
   }
 
   @Test

@@ -61,7 +61,6 @@ abstract class FollowedFilesFixture {
             options.lines.window(),
             new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add),
             new Feed(() -> {}),
-            true,
             options.lines,
             options.records,
             LAST_LINE_WAIT,

@@ -292,7 +292,6 @@ class RotationTest {
             options.window(),
             new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}),
             new Feed(() -> {}),
-            true,
             options,
             records,
             Duration.ofHours(1),
