@@ -80,6 +80,13 @@ class SearchCommandTest {
     assertThat(found.get(0)).matches("ID +PUBLISHED +SIZE +BODY");
     assertThat(found.get(1)).endsWith("{\"user\":{\"name\":\"bob\"}}");
     assertThat(found.subList(4, 6)).allSatisfy(line -> assertThat(line).endsWith("yes"));
+    assertThat(lines("search", "s", "--field=user.name=ann,bob")).contains("no messages found");
+    assertThat(err.toString(UTF_8)).contains("nothing matched; 'user.name=ann,bob' is one");
+    lines("publish", "as-written", "x", "--header", "cache-control=no-cache, max-age=0");
+    assertThat(
+            json("search", "as-written", "--header=cache-control=no-cache, max-age=0")
+                .path("messages"))
+        .hasSize(1);
     assertThat(lines("search", "s", "--contains=bob")).hasSize(7);
     assertThat(lines("search", "s", "plain").get(1)).endsWith("plain bob");
 

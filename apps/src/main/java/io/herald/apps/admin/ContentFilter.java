@@ -2,7 +2,6 @@ package io.herald.apps.admin;
 
 import io.herald.apps.api.RequestTarget;
 import io.herald.common.text.FieldCondition;
-import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
 /** The options that select messages by their content, in a search, peek, replay or redrive. */
@@ -35,9 +34,10 @@ class ContentFilter {
 
   /** Explains an empty result if a condition may have been meant as a list or an expression. */
   void explain(long matches, NodeOptions node) {
-    Stream.of(String.valueOf(field), String.valueOf(header))
-        .filter(condition -> matches == 0 && FieldCondition.looksLikeSyntax(condition))
-        .forEach(condition -> node.warn(FieldCondition.advice(condition)));
+    if (matches == 0) {
+      FieldCondition.advice(String.valueOf(field)).ifPresent(node::warn);
+      FieldCondition.advice(String.valueOf(header)).ifPresent(node::warn);
+    }
   }
 
   RequestTarget addTo(RequestTarget target) {

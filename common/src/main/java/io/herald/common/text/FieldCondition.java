@@ -1,5 +1,6 @@
 package io.herald.common.text;
 
+import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
@@ -16,15 +17,11 @@ public record FieldCondition(JsonPath path, String value) {
     return new FieldCondition(JsonPath.parse(parts[0]), parts.length == 1 ? null : parts[1]);
   }
 
-  /** Whether a condition may have been meant as a list or an expression. Only for advice. */
-  public static boolean looksLikeSyntax(String condition) {
-    return SYNTAX.matcher(condition).find();
-  }
-
-  /** What to say when a filter with a condition that {@link #looksLikeSyntax} matches nothing. */
-  public static String advice(String condition) {
-    return "nothing matched; '%s' is one NAME=VALUE, not a list or an expression"
-        .formatted(Printable.of(condition));
+  /** What to say if a condition has matched nothing; empty unless it looks like other syntax. */
+  public static Optional<String> advice(String condition) {
+    return Optional.of(Printable.of(condition))
+        .filter(SYNTAX.asPredicate())
+        .map("nothing matched; '%s' is one NAME=VALUE, not a list or an expression"::formatted);
   }
 
   @Override

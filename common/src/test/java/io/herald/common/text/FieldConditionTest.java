@@ -51,6 +51,6 @@ class FieldConditionTest {
         "at=12:30 today;   false"
       })
   void whatLooksLikeOtherSyntaxGetsAdvice(String text, boolean isAdvised) {
-    assertThat(FieldCondition.looksLikeSyntax(text)).isEqualTo(isAdvised);
+    assertThat(FieldCondition.advice(text).isPresent()).isEqualTo(isAdvised);
   }
 }

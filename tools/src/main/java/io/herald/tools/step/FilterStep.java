@@ -56,7 +56,7 @@ public final class FilterStep implements Step {
   private final List<Pattern> ofBody = new ArrayList<>();
   private final List<JsonPath> paths = new ArrayList<>();
   private boolean isAscii;
-  private FieldCondition suspect; // looks like other syntax; null once a message has matched
+  private Optional<String> advice = Optional.empty(); // until a message matches
   private long seen;
 
   @Override
@@ -71,7 +71,7 @@ public final class FilterStep implements Step {
     for (FieldCondition condition : fields) {
       JsonPath path = condition.path();
       paths.add(path);
-      suspect(condition, condition.toString());
+      advice = advice.or(() -> FieldCondition.advice(condition.toString()));
       ofObject.add(
           condition.value() == null
               ? object -> path.find(object) != null
@@ -82,17 +82,15 @@ public final class FilterStep implements Step {
       Pattern pattern = pattern(condition.value());
       JsonPath path = condition.path();
       paths.add(path);
-      suspect(condition, condition.toString().replaceAll("[|*]", ""));
+      if (!condition.value().contains("|") && !condition.value().contains("*")) {
+        advice = advice.or(() -> FieldCondition.advice(condition.toString()));
+      }
       ofObject.add(
           object -> {
             String text = path.text(object);
             return text != null && pattern.matcher(text).find();
           });
     }
-  }
-
-  private void suspect(FieldCondition condition, String literalText) {
-    suspect = FieldCondition.looksLikeSyntax(literalText) ? condition : suspect;
   }
 
   private static Pattern pattern(String regex) {
@@ -109,7 +107,7 @@ public final class FilterStep implements Step {
     if (!isMatch && !isAscii) { // the letter may be there in another encoding
       JsonBody.requireUtf8(item);
     }
-    suspect = isMatch ? null : suspect;
+    advice = isMatch ? Optional.empty() : advice;
     if (++seen == MISSES_BEFORE_ADVICE) {
       end();
     }
@@ -118,10 +116,8 @@ public final class FilterStep implements Step {
 
   @Override
   public void end() {
-    if (suspect != null && seen > 0) {
-      LOG.warn("filter: {}", FieldCondition.advice(suspect.toString()));
-      suspect = null;
-    }
+    advice.filter(any -> seen > 0).ifPresent(text -> LOG.warn("filter: {}", text));
+    advice = Optional.empty();
   }
 
   private boolean meetsAll(Item item) throws RejectedException {
