@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import com.sun.net.httpserver.HttpServer;
 import io.herald.tools.pipe.BlockingOutput;
 import io.herald.tools.pipe.Collected;
+import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
@@ -30,9 +31,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -397,8 +400,65 @@ class HostileMessagesTest {
     assertThat(stored).hasSize(1);
   }
 
+  /** The default rejects file after the output has rejected whatever the steps have passed. */
+  private List<String> rejects(String steps, String lines) throws Exception {
+    Input input = new StdinInput(new ByteArrayInputStream(lines.getBytes(ISO_8859_1)));
+    PartOptions.commandLine(input).parseArgs();
+    Output rejecting =
+        batch ->
+            CompletableFuture.completedStage(
+                batch.stream().map(item -> new Output.Failure(item, "no", Fault.MESSAGE)).toList());
+    String failure = catchThrowable(() -> move(input, steps(steps), rejecting)).getMessage();
+    Path file = Path.of(failure.replaceFirst(".* they are in ", ""));
+    return Files.readAllLines(Files.move(file, directory.resolve("rejects")), ISO_8859_1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"drop password", "keep n", "add --time then drop a then drop password"})
+  void theDefaultRejectsFileHasNoRemovedField(String steps) throws Exception {
+    String tooLong = "{\"n\":\"" + "x".repeat(1 << 20) + "\"";
+    String lines = String.join("\n", OBJECTS) + "\n" + String.join("\n", TEXTS);
+    assertThat(
+            rejects(
+                steps, lines + "\npitch\n{\"n\":7," + FIELD + "}\n" + tooLong + "," + FIELD + "}"))
+        .noneMatch(line -> line.replace("\0", "").contains(SECRET))
+        .contains("pitch", "{\"n\":7}", tooLong + "}");
+  }
+
   @Test
-  void rejectsHaveTheOriginalLinesAndOnlyTheirOwnerReadsThem() throws Exception {
+  void aLineThatIsNotJsonIsCutWhereARemovedValueMayBegin() throws Exception {
+    assertThat(rejects("drop password", "x".repeat(9 << 20) + "\n{\"n\":1," + FIELD))
+        .containsExactlyInAnyOrder("x".repeat(8 << 20) + " [cut]", "{\"n\":1,\"password [cut]");
+  }
+
+  @Test
+  void anEncodedLineLosesItsRemovedFieldsToo() throws Exception {
+    String line = Base64.getEncoder().encodeToString(("{\"n\":1," + FIELD + "}").getBytes(UTF_8));
+    assertThat(rejects("decode base64 then drop password", line)).containsExactly("eyJuIjoxfQ==");
+  }
+
+  @Test
+  void aLineThatWasToBeEncryptedIsSavedEncrypted() throws Exception {
+    add(rejects("encode jwe --keys=KEYS", "private").get(0), 1);
+    Collected output = new Collected();
+    move(steps("decode jwe --keys=KEYS"), output);
+    assertThat(output.texts()).containsExactly("private");
+  }
+
+  @Test
+  void dropReachesIntoADeadLetter() throws Exception {
+    String letter = "{\"topic\":\"t\",\"channel\":\"c\",\"attempts\":1,\"reason\":\"r\",";
+    add(letter + "\"body\":\"{\\\"n\\\":1,\\\"password\\\":2}\"}", 1);
+    add(letter + "\"body_base64\":\"eyJuIjoxLCJwYXNzd29yZCI6Mn0=\"}", 1);
+    Collected output = new Collected();
+    move(steps("drop password"), output);
+    assertThat(output.texts())
+        .containsExactly(
+            letter + "\"body\":\"{\\\"n\\\":1}\"}", letter + "\"body_base64\":\"eyJuIjoxfQ==\"}");
+  }
+
+  @Test
+  void aNamedRejectsFileHasTheOriginalLinesAndOnlyItsOwnerReadsIt() throws Exception {
     String rejected = HUGE_NUMBER + "\n{\"n\":\"caf\u00e9\"," + FIELD + "}\n";
     Input input = new StdinInput(new ByteArrayInputStream((rejected + GOOD).getBytes(ISO_8859_1)));
     Path rejects = directory.resolve("rejects");

@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import io.herald.tools.pipe.Step.Concealment;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
@@ -12,6 +13,7 @@ import java.util.concurrent.atomic.LongAdder;
  */
 public final class Feed {
   private final Runnable onChange;
+  private final Concealment concealment;
   private final LongAdder rejected = new LongAdder();
 
   // Guarded by this.
@@ -22,8 +24,13 @@ public final class Feed {
   private Exception failure;
 
   /** {@code onChange} is called when items arrive or the feed ends; it must not block. */
-  public Feed(Runnable onChange) {
+  public Feed(Runnable onChange, Concealment concealment) {
     this.onChange = onChange;
+    this.concealment = concealment;
+  }
+
+  public Concealment concealment() {
+    return concealment;
   }
 
   /** Adds items, which take priority over all items with a higher {@code rank}. */

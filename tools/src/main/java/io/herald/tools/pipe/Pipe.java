@@ -44,7 +44,7 @@ public final class Pipe implements AutoCloseable {
   private final Output output;
   private List<CertificateExpiry> certificates = List.of();
   private final Thread thread = new Thread(this::run, "herald-pipe");
-  private final Feed feed = new Feed(this::wake);
+  private final Feed feed;
   private final AtomicInteger writing = new AtomicInteger();
   private final AtomicReference<Throwable> fatal = new AtomicReference<>();
   private final OutputWriter writer;
@@ -98,6 +98,11 @@ public final class Pipe implements AutoCloseable {
     this.input = input;
     this.steps = List.copyOf(steps);
     this.output = output;
+    var concealment = Step.Concealment.NONE;
+    for (int i = steps.size() - 1; i >= 0; i--) {
+      concealment = steps.get(i).concealment(concealment);
+    }
+    this.feed = new Feed(this::wake, concealment);
     this.writer = new OutputWriter(output, feed::fail);
   }
 

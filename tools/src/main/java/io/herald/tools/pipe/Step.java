@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 
@@ -13,6 +14,19 @@ public interface Step {
     public RejectedException(String reason) {
       super(reason);
     }
+  }
+
+  /** Takes out of a rejected line what the steps remove or encrypt. Thread-safe. */
+  @FunctionalInterface
+  interface Concealment {
+    /** Stands for steps that hide nothing. */
+    Concealment NONE = line -> line;
+
+    /** Ends a line whose rest is missing. */
+    String CUT = " [cut]";
+
+    /** The line may be malformed or incomplete. After an exception, none of it is saved. */
+    byte[] apply(byte[] line) throws IOException, RejectedException;
   }
 
   /**
@@ -37,6 +51,11 @@ public interface Step {
    */
   default Duration delay() {
     return Duration.ZERO;
+  }
+
+  /** Adds what this step hides to what the {@code later} steps hide. Called after the start. */
+  default Concealment concealment(Concealment later) {
+    return later;
   }
 
   /** Called after the last item. */

@@ -79,10 +79,7 @@ public final class FilesInput implements Input {
   @Option(
       names = "--positions",
       paramLabel = "FILE",
-      description = {
-        "File that stores the read positions, to resume after a restart.",
-        "By default, each pipe has its own in ~/.local/state/herald."
-      })
+      description = "File for the read positions (default: one per pipe in ~/.local/state/herald).")
   private Path named;
 
   @Option(
@@ -152,18 +149,13 @@ public final class FilesInput implements Input {
   private boolean isBehind; // the positions file is out of date
 
   public FilesInput() {
-    this(stateDirectory(System.getenv()));
+    this(System.getenv());
   }
 
-  /** {@code state} is the directory for default positions files. */
-  FilesInput(Path state) {
-    this.state = state;
-  }
-
-  private static Path stateDirectory(Map<String, String> variables) {
-    String home = variables.getOrDefault("HOME", System.getProperty("user.home"));
-    String named = variables.getOrDefault("XDG_STATE_HOME", "");
-    return Path.of(named.isEmpty() ? home + "/.local/state" : named, "herald");
+  FilesInput(Map<String, String> environment) {
+    String home = environment.getOrDefault("HOME", System.getProperty("user.home"));
+    String chosen = environment.getOrDefault("XDG_STATE_HOME", "");
+    state = Path.of(chosen.isEmpty() ? home + "/.local/state" : chosen, "herald");
   }
 
   /** Tells this pipe from others that read the same files, which must not share its positions. */
@@ -185,11 +177,9 @@ public final class FilesInput implements Input {
 
   private FilePatterns patterns() {
     positionsFile = named == null ? defaultPositions() : named;
-    List<Path> own = new ArrayList<>();
-    own.add(positionsFile);
-    own.add(Positions.sibling(positionsFile, Positions.LOCK));
-    own.add(DurableFile.temporary(positionsFile));
-    own.add(options.rejectsFile() == null ? defaultRejects() : options.rejectsFile());
+    Path lock = Positions.sibling(positionsFile, Positions.LOCK);
+    Path saved = options.rejectsFile() == null ? defaultRejects() : options.rejectsFile();
+    List<Path> own = List.of(positionsFile, lock, DurableFile.temporary(positionsFile), saved);
     return new FilePatterns(patterns, excludes, own);
   }
 
@@ -209,7 +199,9 @@ public final class FilesInput implements Input {
       LOG.info("the read positions are in {}; delete it to read all files again", positionsFile);
     }
     window = options.window();
-    rejects = new Rejects(options.rejectsFile(), defaultRejects(), (byte) '\n', feed::fail);
+    rejects =
+        new Rejects(
+            options.rejectsFile(), defaultRejects(), (byte) '\n', feed.concealment(), feed::fail);
     positions = new Positions(positionsFile);
     Duration lastLineWait = Collections.max(List.of(idle, ExistingFile.TICK));
     FollowedFile.Target target =
@@ -342,17 +334,14 @@ public final class FilesInput implements Input {
     /** Locks the file for this process. */
     Positions(Path file) throws IOException {
       this.file = file.toAbsolutePath();
-      this.lock = lock(this.file);
+      this.lock =
+          LockedFile.tryOpen(
+                  sibling(this.file, LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)
+              .orElseThrow(() -> new IOException(this.file + " is used by another pipe"));
     }
 
     static Path sibling(Path file, String suffix) {
       return file.resolveSibling(file.getFileName() + suffix);
-    }
-
-    private static LockedFile lock(Path file) throws IOException {
-      return LockedFile.tryOpen(
-              sibling(file, LOCK), StandardOpenOption.CREATE, StandardOpenOption.WRITE)
-          .orElseThrow(() -> new IOException(file + " is used by another pipe"));
     }
 
     /**

@@ -38,18 +38,15 @@ final class LineIntake {
    * Creates an intake.
    *
    * @param name the input, such as "stdin"
-   * @param delimiter ends each line in the rejects file
    * @param failsOnRejects whether the pipe fails in the end even if its rejected lines were saved
    */
-  LineIntake(String name, LineOptions options, byte delimiter, boolean failsOnRejects, Feed feed)
-      throws IOException {
+  LineIntake(String name, LineOptions options, Rejects rejects, boolean failsOnRejects, Feed feed) {
     this.name = name;
     this.feed = feed;
     this.failsOnRejects = failsOnRejects;
     this.rank = options.rank();
     this.window = options.window();
-    this.rejects =
-        new Rejects(options.rejectsFile(), Rejects.defaultFile(name), delimiter, feed::fail);
+    this.rejects = rejects;
   }
 
   /** A random ID of 16 hex digits. */

@@ -1,5 +1,6 @@
 package io.herald.tools.source;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardOpenOption.APPEND;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.WRITE;
@@ -8,7 +9,10 @@ import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.common.file.PrivateFiles;
 import io.herald.common.retry.LogLimit;
+import io.herald.tools.pipe.Step.Concealment;
+import io.herald.tools.pipe.Step.RejectedException;
 import java.io.BufferedOutputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -23,15 +27,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Appends the lines that an input cannot deliver to a file. These lines still contain the fields
- * that steps were supposed to remove or encrypt, so a new file is readable only by its owner. The
- * file is opened for each line, so that its reader may move it away. Thread-safe.
+ * Appends the lines that an input cannot deliver to a file. Only a file that the user has named
+ * gets what the steps remove or encrypt. A new file is readable only by its owner. The file is
+ * opened for each line, so that its reader may move it away. Thread-safe.
  */
 final class Rejects {
   private static final Logger LOG = LoggerFactory.getLogger(Rejects.class);
 
   /** A file that the user has not asked for must not fill the disk. */
   static final long DEFAULT_BYTES_MAX = 1L << 30;
+
+  /** How much of a line is read into the heap to be concealed. */
+  private static final int CONCEALED_BYTES_MAX = 8 << 20;
 
   /** A line, which may be too long for the heap. */
   @FunctionalInterface
@@ -41,6 +48,7 @@ final class Rejects {
 
   private final boolean isDefault;
   private final byte delimiter;
+  private final Concealment concealment;
   private final Consumer<IOException> losses;
   private final LogLimit failures = new LogLimit(Duration.ofSeconds(30));
   private final LogLimit rejections = new LogLimit(Duration.ofSeconds(30));
@@ -54,11 +62,12 @@ final class Rejects {
    * @param named null to use {@code byDefault}
    * @param losses is told of each line that cannot be saved
    */
-  Rejects(Path named, Path byDefault, byte delimiter, Consumer<IOException> losses)
+  Rejects(Path named, Path byDefault, byte end, Concealment steps, Consumer<IOException> losses)
       throws IOException {
     this.isDefault = named == null;
     this.file = isDefault ? byDefault : named;
-    this.delimiter = delimiter;
+    this.delimiter = end;
+    this.concealment = isDefault ? steps : Concealment.NONE;
     this.losses = losses;
     if (!isDefault) {
       open().close();
@@ -80,7 +89,7 @@ final class Rejects {
   synchronized boolean keep(String what, Content line, String reason) {
     count++;
     try {
-      append(line);
+      append(concealment.equals(Concealment.NONE) ? line : out -> out.write(concealed(line)));
     } catch (IOException e) {
       String problem = "rejected %s: %s; cannot save it to %s: %s".formatted(what, reason, file, e);
       if (failures.allows(System.nanoTime())) {
@@ -90,9 +99,29 @@ final class Rejects {
       return false;
     }
     if (rejections.allows(System.nanoTime())) {
-      LOG.warn("rejected {}: {}; saved it to {} ({} so far)", what, reason, file, count);
+      String how = concealment.equals(Concealment.NONE) ? "" : " without what the steps hide";
+      LOG.warn("rejected {}: {}; saved it to {}{} ({} so far)", what, reason, file, how, count);
     }
     return true;
+  }
+
+  private byte[] concealed(Content line) throws IOException {
+    var head =
+        new ByteArrayOutputStream() {
+          @Override
+          public synchronized void write(byte[] bytes, int from, int length) {
+            super.write(bytes, from, Math.min(length, CONCEALED_BYTES_MAX - count));
+          }
+        };
+    line.writeTo(head);
+    if (head.size() == CONCEALED_BYTES_MAX) {
+      Concealment.CUT.chars().forEach(head::write);
+    }
+    try {
+      return concealment.apply(head.toByteArray());
+    } catch (IOException | RejectedException | RuntimeException | StackOverflowError unreadable) {
+      return Concealment.CUT.getBytes(UTF_8);
+    }
   }
 
   private void append(Content line) throws IOException {

@@ -9,6 +9,7 @@ import java.io.FileDescriptor;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -78,7 +79,10 @@ public final class StdinInput implements Input {
   @Override
   public void start(Feed feed) throws IOException {
     byte end = delimiter == null ? (byte) '\n' : delimiter;
-    intake = new LineIntake("stdin", options, end, options.rejectsFile() == null, feed);
+    Path named = options.rejectsFile();
+    var rejects =
+        new Rejects(named, Rejects.defaultFile("stdin"), end, feed.concealment(), feed::fail);
+    intake = new LineIntake("stdin", options, rejects, named == null, feed);
     Thread thread = new Thread(() -> run(feed), "herald-stdin");
     thread.setDaemon(true); // a read cannot be interrupted
     thread.start();

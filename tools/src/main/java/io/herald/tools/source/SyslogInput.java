@@ -13,6 +13,7 @@ import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.HostPort;
 import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
+import io.herald.tools.pipe.Step.Concealment;
 import io.herald.tools.pipe.TopicPattern;
 import io.herald.tools.step.JsonBody;
 import java.io.IOException;
@@ -165,7 +166,7 @@ public final class SyslogInput implements Input {
   @Override
   public void start(Feed feed) throws IOException {
     check();
-    intake = new LineIntake("syslog", options, (byte) '\n', false, feed);
+    intake = new LineIntake("syslog", options, rejects(feed), false, feed);
     if (udp != null) {
       listen("--udp", udp, this::receive);
     }
@@ -385,6 +386,19 @@ public final class SyslogInput implements Input {
     } catch (RuntimeException | StackOverflowError e) {
       intake.reject(out -> out.write(line), Fault.reason(this, e));
     }
+  }
+
+  /** The steps name the fields of the JSON, which cannot be found in the line itself. */
+  private Rejects rejects(Feed feed) throws IOException {
+    Concealment steps = feed.concealment();
+    Concealment asJson =
+        line ->
+            steps.apply(
+                JsonBody.bytes(
+                    SyslogMessage.parse(new String(line, UTF_8), Instant.now(), zone, "")));
+    Concealment used = format == Format.RAW || steps.equals(Concealment.NONE) ? steps : asJson;
+    return new Rejects(
+        options.rejectsFile(), Rejects.defaultFile("syslog"), (byte) '\n', used, feed::fail);
   }
 
   private Item parsed(byte[] line, SocketAddress sender) {

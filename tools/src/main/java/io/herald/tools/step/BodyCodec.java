@@ -191,7 +191,7 @@ interface BodyCodec {
     }
 
     @Override
-    public byte[] encode(byte[] body) throws IOException {
+    public synchronized byte[] encode(byte[] body) throws IOException {
       try {
         if (encrypter == null) {
           prepare();

@@ -50,6 +50,11 @@ public final class CodingSteps {
         throw new RejectedException("cannot be encoded: " + e.getMessage());
       }
     }
+
+    @Override
+    public Concealment concealment(Concealment later) {
+      return coding == Coding.JWE ? codec::encode : later;
+    }
   }
 
   /**
@@ -93,6 +98,14 @@ public final class CodingSteps {
         String name = coding.name().toLowerCase(Locale.ROOT);
         throw new RejectedException("cannot be decoded as " + name + ": " + e.getMessage());
       }
+    }
+
+    /** An encrypted line hides its fields already. */
+    @Override
+    public Concealment concealment(Concealment later) {
+      return later.equals(Concealment.NONE) || coding == Coding.JWE
+          ? later
+          : line -> codec.encode(later.apply(codec.decode(line, bytesMax)));
     }
   }
 }

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -51,7 +52,7 @@ class FilesInputTest {
   }
 
   private static List<String> ship(Path log, String route, int count) throws Exception {
-    FilesInput input = new FilesInput(log.resolveSibling("state"));
+    FilesInput input = new FilesInput(Map.of("HOME", log.getParent().toString()));
     PartOptions.commandLine(input).parseArgs(log.toString(), "--close-idle=1h");
     input.route(() -> List.of(route));
     Collected output = new Collected();

@@ -9,6 +9,7 @@ import io.herald.testkit.CapturedLog;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.Step.Concealment;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -59,8 +60,9 @@ abstract class FollowedFilesFixture {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.lines.window(),
-            new Rejects(options.lines.rejectsFile(), rejects(), (byte) '\n', losses::add),
-            new Feed(() -> {}),
+            new Rejects(
+                options.lines.rejectsFile(), rejects(), (byte) '\n', Concealment.NONE, losses::add),
+            new Feed(() -> {}, Concealment.NONE),
             options.lines,
             options.records,
             LAST_LINE_WAIT,

@@ -13,6 +13,7 @@ import io.herald.testkit.Volume;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
+import io.herald.tools.pipe.Step.Concealment;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -290,8 +291,9 @@ class RotationTest {
     FollowedFile.Target target =
         new FollowedFile.Target(
             options.window(),
-            new Rejects(null, directory.resolve("rejects"), (byte) '\n', loss -> {}),
-            new Feed(() -> {}),
+            new Rejects(
+                null, directory.resolve("rejects"), (byte) '\n', Concealment.NONE, loss -> {}),
+            new Feed(() -> {}, Concealment.NONE),
             options,
             records,
             Duration.ofHours(1),

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.testkit.Await;
+import io.herald.testkit.CapturedLog;
 import io.herald.testkit.FreePort;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -16,6 +17,7 @@ import io.herald.tools.pipe.Collected;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.pipe.Pipe;
+import io.herald.tools.step.FieldSteps.DropStep;
 import java.io.File;
 import java.io.IOException;
 import java.net.DatagramPacket;
@@ -132,6 +134,29 @@ class SyslogInputTest {
                   () -> Files.readAllLines(rejects, ISO_8859_1),
                   all -> all.size() == 4))
           .containsExactly(tooLong, tooLong, "<14>K\u00f6ln", "<14>half");
+    }
+  }
+
+  @Test
+  void aRejectedLineLosesTheFieldsThatAStepRemovesFromItsJson() throws Exception {
+    SyslogInput input = new SyslogInput();
+    PartOptions.commandLine(input).parseArgs("--tcp=127.0.0.1:0", "--format=json", "--max-line=20");
+    DropStep drop = new DropStep();
+    PartOptions.commandLine(drop).parseArgs("host");
+    try (CapturedLog log = CapturedLog.of(Rejects.class);
+        Receiving syslog =
+            new Receiving(input, Pipe.start(input, List.of(drop), new Collected()), null)) {
+      sendAndAwaitClose(syslog.address(0), "<14>1 - private-host - - - - too long\n");
+      String logged =
+          Await.until(
+              "the line is saved",
+              () -> String.join(" ", log.lines()),
+              text -> text.contains("herald-syslog-"));
+      Path file = Path.of(logged.replaceFirst("(?s).* (\\S*herald-syslog-\\S*).*", "$1"));
+      assertThat(Files.move(file, directory.resolve("rejects")))
+          .content()
+          .contains("too long")
+          .doesNotContain("private-host");
     }
   }
 
