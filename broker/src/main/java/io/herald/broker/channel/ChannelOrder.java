@@ -129,7 +129,11 @@ final class ChannelOrder {
     public void take(long offset, MessageBatch batch, int position) {
       boolean isForIt = batch.metadata().isFor(context.spec().name());
       checkReminder(offset, batch);
-      add(offset, isForIt ? hash(batch, offset) : KeyOrder.NO_KEY);
+      long hash = isForIt ? hash(batch, offset) : KeyOrder.NO_KEY;
+      boolean seemsExpired = isForIt && order.withholds(batch.deliverableMillis(offset));
+      if (!(seemsExpired && hash == KeyOrder.NO_KEY && order.withholdReread(offset))) {
+        add(offset, hash);
+      }
     }
 
     @Override

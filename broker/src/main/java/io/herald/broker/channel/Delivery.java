@@ -101,7 +101,6 @@ final class Delivery {
   private CloudEvents envelope; // null = messages are delivered as published
   private long ttlMillis; // 0 = messages never expire
   private boolean isSkipping;
-  private boolean isTtlApplied;
   private boolean isSuspended;
   private long awaitedBytes; // size of the message that waits for memory; 0 if none does
   private boolean finishesUnwanted;
@@ -304,13 +303,11 @@ final class Delivery {
     return ttlMillis > 0;
   }
 
-  /** Enforces the TTL and the limit on delays. Nothing expires while the clock may be wrong. */
+  /** Enforces the TTL and the limit on delays. While the clock may be wrong, nothing expires. */
   private void applyTimeLimits(long now) {
     delayLimit.update(now);
-    if (ttlMillis > 0 || isTtlApplied) {
-      isTtlApplied = ttlMillis > 0 && NodeClock.mayExpire(ttlMillis);
-      ledger.ttl(isTtlApplied ? ttlMillis : 0);
-    }
+    ledger.ttl(hasTtl() && NodeClock.mayExpire(ttlMillis) ? ttlMillis : 0);
+    ledger.withholdTo(hasTtl() ? NodeClock.seemsExpiredTo(ttlMillis, now) : 0, now);
   }
 
   /**

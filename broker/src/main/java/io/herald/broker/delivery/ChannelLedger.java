@@ -344,6 +344,15 @@ public final class ChannelLedger {
   }
 
   /**
+   * Withholds the messages whose TTL began at or before this time, because they seem expired by a
+   * clock that may be wrong; 0 = none. They stay unfinished while others pass them. They are
+   * delivered after all if a later call neither covers them nor finds them expired.
+   */
+  public void withholdTo(long bornMillis, long nowMillis) {
+    order.withholdTo(bornMillis, nowMillis);
+  }
+
+  /**
    * Records the delay of a deferred publish. Call this before passing its due time to the ledger.
    */
   public void noteDelay(long millis) {

@@ -77,6 +77,10 @@ final class FetchedMessages {
       finishFetched(offset);
       changes.expired(offset, offset + 1);
       return Redelivery.EXPIRED;
+    } else if (order.withholds(publishedMillis)) {
+      order.withholdFetched(slot);
+      isolation.fetchEnded(offset);
+      return Redelivery.PUT_ASIDE;
     }
     if (deadLetters.isExhausted(slots.failures[index])) {
       deadLetters.add(offset, slots, index, DeadLetterReason.NOT_FINISHED);

@@ -39,6 +39,9 @@ import java.util.stream.LongStream;
  * rereads all unfinished messages to learn their keys ({@link #unknown}, {@link #learn}), and
  * delivers neither them nor unread messages until then. An unreadable message could have any key,
  * so all later messages with a key wait until it can be read.
+ *
+ * <p>In any channel, the {@linkplain ChannelLedger#withholdTo withheld} messages wait in the same
+ * way, so that a large backlog of them takes little memory. Each holds its key, if it has one.
  */
 public final class KeyOrder {
   /** The hash of a message that has no key and is therefore unordered. */
@@ -85,6 +88,8 @@ public final class KeyOrder {
   private long stoppedAt = -1; // where reading stopped because too many messages wait; -1 = none
   private long postponedTo; // the offset at which rereading of keys resumes
   private long recoveredTo; // the read position at recovery
+  private long withholdsTo; // in epoch milliseconds; 0 = no message is to be withheld
+  private long withheldTo; // the value above when a message was last withheld; 0 if none is
 
   /** Hashes of the ordering keys released since recovery; null once all keys have been reread. */
   private Set<Long> releasedSinceRecovery;
@@ -264,6 +269,66 @@ public final class KeyOrder {
    */
   int reserved() {
     return isOn ? awaited + redeliveries.untriedQueued() : 0;
+  }
+
+  // ---- withheld messages
+
+  void withholdTo(long bornMillis, long nowMillis) {
+    withholdsTo = bornMillis;
+    if (withheldTo > 0 && waitingCount() == 0) {
+      withheldTo = 0;
+    } else if (withheldTo > bornMillis && !isExpired(withheldTo, nowMillis)) {
+      withheldTo = 0;
+      forgetKeys();
+      markUnknown(); // rereading them releases those that no longer seem expired
+    }
+  }
+
+  long withholdsTo() {
+    return withholdsTo;
+  }
+
+  /** Whether a message that was published or became due at this time must be withheld. */
+  public boolean withholds(long bornMillis) {
+    return withholdsTo > 0 && bornMillis <= withholdsTo;
+  }
+
+  /** Accepts the next unread message without delivering it; false if reading must stop at it. */
+  boolean withholdNext() {
+    long offset = messages.end();
+    long hash = hash(offset);
+    if (isTaken(hash)) {
+      return accept(hash);
+    } else if (rule.readsAhead() && !hasRoom()) {
+      stoppedAt = offset;
+      return false;
+    }
+    withheldTo = withholdsTo;
+    take(hash);
+    messages.append(1, hash == NO_KEY ? FINISHED : WAITING_FOR_KEY, 0, -1, 0, 0);
+    if (hash == NO_KEY) {
+      waiting.add(offset);
+    } else {
+      changes.changed(offset);
+    }
+    return true;
+  }
+
+  void withholdFetched(int slot) {
+    withheldTo = withholdsTo;
+    messages.state(slot, WAITING_FOR_KEY);
+  }
+
+  /** Withholds a reread message without a key, if it has no slot; returns whether it had none. */
+  public boolean withholdReread(long offset) {
+    withheldTo = withholdsTo;
+    return waiting.contains(offset) && unknown.remove(offset);
+  }
+
+  /** Whether the withheld messages have so many slots that no deferred ones may be loaded. */
+  boolean isFullOfWithheld() {
+    int max = Math.min(Redeliveries.WAITING_MAX, redeliveries.pressure.activeMax);
+    return withheldTo > 0 && messages.count(WAITING_FOR_KEY) >= max;
   }
 
   // ---- messages that have been read

@@ -76,7 +76,8 @@ final class NewMessages implements Dispatcher.Allotment {
     given = 0;
     long end = base + count;
     boolean isOld = isExpired(publishedMillis, now);
-    long passed = parked.passUpTo(isOld ? now - ttlMillis : now);
+    boolean seemsOld = order.withholds(publishedMillis);
+    long passed = parked.passUpTo(isOld ? now - ttlMillis : seemsOld ? order.withholdsTo() : now);
     long notBefore = reminders.markers().isEmpty() ? passed : 0; // markers cancel overdue ones too
     int deferral = deferrals.nextWaiting(0, base, notBefore);
     while (messages.end() < end && !mustWait() && !yields(messages.end() - base)) {
@@ -84,7 +85,7 @@ final class NewMessages implements Dispatcher.Allotment {
       boolean isDeferralLeft = deferral < deferrals.size();
       long runEnd = isDeferralLeft ? Math.min(deferrals.offset(deferral), end) : end;
       int run = (int) (nextCancelled(at, runEnd) - at);
-      int taken = isOld ? expire(at, run) : share(at, run);
+      int taken = isOld ? expire(at, run) : seemsOld ? withhold(run) : share(at, run);
       passCancelled();
       if (taken < run || mustWait()) {
         break;
@@ -176,6 +177,8 @@ final class NewMessages implements Dispatcher.Allotment {
       return true;
     } else if (isExpired(Math.max(publishedMillis, due), now)) {
       return expire(offset, 1) == 1;
+    } else if (order.withholds(Math.max(publishedMillis, due))) {
+      return withhold(1) == 1;
     } else if (due <= now) {
       return share(offset, 1) == 1;
     } else if (order.isTaken(hash)) {
@@ -250,6 +253,15 @@ final class NewMessages implements Dispatcher.Allotment {
     changes.finished(from, from + count);
     changes.expired(from, from + count);
     return count;
+  }
+
+  /** Messages are cheaper to keep unread, so this passes them only for a consumer that is ready. */
+  private int withhold(int count) {
+    int taken = 0;
+    while (taken < count && window.capacity() > 0 && order.withholdNext()) {
+      taken++;
+    }
+    return taken;
   }
 
   void skip(long upTo) {

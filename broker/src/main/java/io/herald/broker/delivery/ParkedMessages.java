@@ -244,7 +244,7 @@ public final class ParkedMessages {
   private long nextScanMillis() {
     // While consumers are behind, more messages become due, and a later scan loads more at once.
     boolean isEnoughQueued = redeliveries.untriedQueued() >= limits.spanOffsets();
-    if (byDue.isEmpty() || scan != null || isEnoughQueued) {
+    if (byDue.isEmpty() || scan != null || isEnoughQueued || order.isFullOfWithheld()) {
       return Long.MAX_VALUE;
     }
     long due = redeliveries.capped(next().dueMillis(), checkedMillis);

@@ -5,7 +5,7 @@ public enum Redelivery {
   DELIVERED,
   /** No consumer has capacity; the message is back at the head of the queue. */
   PUT_BACK,
-  /** The message waits until a matching consumer has capacity, or until it can be retried alone. */
+  /** The message waits for a matching consumer, to be retried alone, or because it is withheld. */
   PUT_ASIDE,
   /** The message was finished without delivery, because of the consumers' sampling or filters. */
   UNWANTED,

@@ -76,7 +76,7 @@ public record SelectForReplay(ChannelName channel, SearchMessages search, int ma
   @Override
   public void handle(PartitionAccess access, ReplyTarget replyTo) {
     long ttl = access.topic().settings().ttl().toMillis();
-    long expiredTo = ttl > 0 && NodeClock.mayExpire(ttl) ? NodeClock.millis() - ttl : 0;
+    long expiredTo = ttl > 0 ? NodeClock.millis() - ttl : 0;
     access.when(
         search.run(access, replyTo.cancellation()),
         replyTo,

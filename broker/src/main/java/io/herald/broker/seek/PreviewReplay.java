@@ -84,7 +84,7 @@ public record PreviewReplay(Optional<ChannelName> channel, List<Destination> des
   private static CompletionStage<OptionalLong> expiredTo(
       PartitionAccess access, long offset, Duration ttl) {
     long cutoffNanos = NodeClock.nanos() - ttl.toNanos();
-    return ttl.isZero() || offset >= access.tail() || !NodeClock.mayExpire(ttl.toMillis())
+    return ttl.isZero() || offset >= access.tail()
         ? CompletableFuture.completedFuture(OptionalLong.of(offset))
         : access.history().firstFromIfAvailable(offset, cutoffNanos);
   }

@@ -58,6 +58,41 @@ class LedgerOrderTest extends LedgerFixture {
   }
 
   @Test
+  void aMillionWithheldMessagesTakeLittleMemoryAndDelayNoOther() {
+    consumer(1, 9);
+    ledger.withholdTo(NOW - 1, NOW);
+
+    assertThat(ledger.offer(0, 1_000_000, Deferrals.NONE, NOW - 1, NOW, sink)).isEqualTo(1_000_000);
+    offer(1);
+
+    assertThat(delivered).containsExactly("1:1000000+1");
+    assertThat(ledger.heapBytes()).isLessThan(4 << 20);
+    assertThat(flushed(stored).unfinished().offsetCount()).isEqualTo(1_000_001);
+  }
+
+  @Test
+  void aWithheldMessageHoldsItsKeyUntilItExpires() {
+    ledger = new ChannelLedger(LIMITS, stored, new Random(1), new Order(OrderBy.KEY, false, false));
+    ledger.order().hashes(offset -> offset < 3 ? 1 : 2);
+    consumer(1, 9);
+    ledger.withholdTo(NOW - 1, NOW);
+    ledger.offer(0, 2, Deferrals.NONE, NOW - 1, NOW, sink);
+    offer(2);
+    assertThat(delivered).containsExactly("1:3+1");
+
+    ledger.ttl(1);
+    ledger.withholdTo(0, NOW);
+    ledger.order().expire(ledger.order().stalled(0, 2));
+    for (long offset : ledger.takeRedeliveries(9, false, NOW)) {
+      ledger.redeliver(offset, offset < 2 ? NOW - 1 : NOW, NOW, again);
+    }
+    redeliverAll(NOW);
+
+    assertThat(delivered).containsExactly("1:3+1", "1:2 x1");
+    assertThat(ledger.expiredCount()).isEqualTo(2);
+  }
+
+  @Test
   void aMessageWithoutAKeyIsCountedOnce() {
     open(SKIP, offset -> offset == 0 ? 1 : KeyOrder.NO_KEY, 3);
     assertThat(offer(10)).isEqualTo(3);

@@ -190,6 +190,67 @@ class WrongClockTest {
         .contains(new ConfigChange(Optional.of(UNUSED), Map.of("unused-since", "")));
   }
 
+  @ParameterizedTest
+  @CsvSource({"0, 0", "-8, 5"})
+  void afterALongDowntimeOldMessagesAreWithheldUntilTheClockIsTrusted(int hours, int delivered) {
+    world.publish("requeued");
+    world.subscribe("c", LONG).ready(1).next();
+    world.expectAppended(world.append(NodeClock.millis() + 60_000, List.of("deferred")));
+    world.publish("a", "b", "c");
+    restart(Duration.ofHours(8));
+    assertOnlyNewMessagesAreDelivered();
+    restart(Duration.ofHours(8));
+    TestConsumer consumer = assertOnlyNewMessagesAreDelivered();
+    assertThat(expired()).isZero();
+
+    clock.error(Duration.ofHours(8 + hours));
+    pass(Duration.ofMinutes(2));
+    pass(Duration.ofMinutes(61));
+    if (delivered > 0) { // the correction has restarted the channel
+      consumer.connection.expectMessageClass(ChannelMoved.class, TIMEOUT);
+      assertThat(world.subscribe("c", LONG).ready(9).consume(delivered))
+          .containsExactlyInAnyOrder("requeued", "deferred", "a", "b", "c");
+    } else {
+      world.publish("later"); // wakes the channel, whose timer does not see time pass
+      assertThat(consumer.consume(1)).containsExactly("later");
+      Await.until("the old messages have expired", this::expired, count -> count == 5);
+      consumer.expectNothing();
+    }
+  }
+
+  private long expired() {
+    var channel = world.shared.stats().topic(world.id.topic()).channel(new ChannelName("c"));
+    return channel.partition(0).value(Count.EXPIRED);
+  }
+
+  @Test
+  void removingTheTtlDeliversWithheldMessages() {
+    world.publish("a", "b");
+    restart(Duration.ofHours(8));
+    TestConsumer consumer = assertOnlyNewMessagesAreDelivered();
+
+    world.configure(TopicConfig.NONE);
+
+    assertThat(consumer.consume(2)).containsExactly("a", "b");
+  }
+
+  /** As after a suspended machine resumes: for a minute, the node does not know which is right. */
+  @Test
+  void anIgnoredJumpWithholdsOnlyTheMessagesFromBeforeIt() {
+    pass(Duration.ofHours(2));
+    world.publish("old");
+    pass(Duration.ofSeconds(1));
+    clock.error(Duration.ofHours(8));
+    pass(Duration.ofSeconds(10));
+    TestConsumer consumer = assertOnlyNewMessagesAreDelivered();
+
+    clock.error(Duration.ZERO);
+    pass(Duration.ofSeconds(10));
+    world.publish("later");
+
+    assertThat(consumer.consume(2)).containsExactlyInAnyOrder("old", "later");
+  }
+
   @Test
   void aShortJumpDeliversNothingEarly() {
     TestConsumer consumer = world.subscribe("c", LONG).ready(9);

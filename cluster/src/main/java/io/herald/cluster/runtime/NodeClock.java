@@ -85,8 +85,11 @@ public final class NodeClock {
    */
   private record Sample(long nanos, long monotonicNanos, boolean isAhead) {}
 
-  /** A jump of the system clock that is still being ignored. {@code since} is a monotonic time. */
-  private record Jump(long nanos, long since) {}
+  /**
+   * A jump of the system clock that is still being ignored. {@code since} is a monotonic time, and
+   * {@code beganNanos} the same moment on this clock.
+   */
+  private record Jump(long nanos, long since, long beganNanos) {}
 
   /** A time of this clock, and how long the clock had run steadily by then. */
   private record Saved(long nanos, long steadyNanos) {
@@ -153,6 +156,21 @@ public final class NodeClock {
     return node.steadyNanos() / NANOS_PER_MILLI >= Math.min(ageMillis, ERROR_MAX.toMillis());
   }
 
+  /**
+   * The latest time, in epoch milliseconds, from which data seems to have this age according to a
+   * clock that is in doubt; 0 if there is no such clock. That is this clock while {@link
+   * #mayExpire} is false, or the system clock while its jump forward is being ignored.
+   */
+  public static long seemsExpiredTo(long ageMillis, long nowMillis) {
+    long own = mayExpire(ageMillis) ? 0 : nowMillis - ageMillis;
+    Jump ignored = node.jump;
+    if (ignored == null || ignored.nanos() < 0) {
+      return own;
+    }
+    long bySystem = nowMillis + ignored.nanos() / NANOS_PER_MILLI - ageMillis;
+    return Math.max(own, Math.min(bySystem, ignored.beganNanos() / NANOS_PER_MILLI - 1));
+  }
+
   /** The epoch millisecond at which data written at {@code sinceMillis} may expire. */
   public static long expiryMillis(long sinceMillis, long ageMillis) {
     long steadyFrom = millis() - node.steadyNanos() / NANOS_PER_MILLI;
@@ -185,8 +203,8 @@ public final class NodeClock {
 
   /**
    * Takes over the {@link #steadyMillis} of another node that has the same time. A node that has
-   * joined a cluster would otherwise deliver expired messages for up to an hour. A doubt is not
-   * ended this way, because this clock may have stored wrong times.
+   * joined a cluster would otherwise keep expired messages for up to an hour. A doubt is not ended
+   * this way, because this clock may have stored wrong times.
    */
   public static void confirm(long steadyMillis) {
     node.extendSteady(steadyMillis * NANOS_PER_MILLI);
@@ -278,7 +296,7 @@ public final class NodeClock {
       warnings.accept(
           ("according to the system clock, this node was down for %s."
                   + " In case the clock is wrong, ttl, retention-age and expire-unused"
-                  + " are suspended for up to an hour")
+                  + " delete nothing for up to an hour. Messages past their ttl are withheld")
               .formatted(text(downtime)));
     } else {
       long steady = Math.min(saved.steadyNanos(), TRUSTED_AFTER) + Math.max(0, downtime);
@@ -355,7 +373,7 @@ public final class NodeClock {
       steps++;
       warnings.accept(
           ("following the system clock, %s. In-flight messages are redelivered, and"
-                  + " ttl, retention-age and expire-unused are suspended for up to an hour")
+                  + " ttl, retention-age and expire-unused delete nothing for up to an hour")
               .formatted(direction(distance)));
       return now;
     }
@@ -364,7 +382,8 @@ public final class NodeClock {
   }
 
   private void onJump(long distance, long read) {
-    jump = new Jump(distance, read);
+    Sample before = last.get();
+    jump = new Jump(distance, read, before.nanos() + read - before.monotonicNanos());
     warnings.accept(
         "the system clock has jumped %s; ignoring the jump unless it lasts for a minute. Check NTP"
             .formatted(direction(distance)));

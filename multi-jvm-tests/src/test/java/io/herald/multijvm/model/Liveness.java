@@ -54,7 +54,7 @@ final class Liveness {
    * publishes must be accepted. After the dead letters are redriven, nothing may be missing.
    *
    * <p>The operator only undoes what the script has asked for: it resumes, unblocks, removes slow
-   * rate limits, and skips segments that the archive has destroyed.
+   * rate limits and TTLs that withhold messages, and skips segments that the archive has destroyed.
    */
   void settle() throws Exception {
     run.closeConsumers(null);
@@ -149,11 +149,23 @@ final class Liveness {
             isDone(channel.isPaused.mayBe(true, now, now), "/channel/unpause " + name(channel));
         isDrained &=
             isDone(mayBeSlow(channel), "/channel/config %s rate-limit=".formatted(name(channel)));
+        isDrained &=
+            isDone(mayWithhold(topic, shown), "/topic/config %s ttl=".formatted(name(topic)));
         consume(channel, isPoisonFailing);
         isDrained &= shown.path("lag_messages").asLong() == 0;
       }
     }
     return isDrained;
+  }
+
+  /** Whether a channel may withhold messages past their TTL for longer than a script waits. */
+  private boolean mayWithhold(TopicHistory topic, JsonNode channel) {
+    long age = channel.path("oldest_unfinished_age_ms").asLong();
+    return run.history.mayDistrustClock
+        && topic.settings.since("ttl", run.history.now()).stream()
+            .filter(ttl -> !ttl.isEmpty())
+            .map(Settings::millis)
+            .anyMatch(ttl -> ttl > Run.STALL_LIMIT.toMillis() / 2 && age >= ttl);
   }
 
   /** Whether it may have a rate limit that a backlog would take minutes to pass. */

@@ -49,7 +49,7 @@ public final class History implements AutoCloseable {
    */
   public volatile boolean wasDiskSmall;
 
-  /** Whether a node may have started without a recent saved time, and so suspended expiry. */
+  /** Whether a node may have started without a recent saved time, and so withholds old messages. */
   public volatile boolean mayDistrustClock = true;
 
   /**

@@ -49,9 +49,9 @@ final class Timeliness {
     long sent = receipt.previous == null ? receipt.sentAfter() : receipt.previous.receivedAt;
     long expiry = send.end() + send.delayMillis() + ttl;
     long late = limits.late().toMillis();
-    // A node suspends expiry for a while after some starts, and a paused channel expires nothing.
+    // A skewed clock may have dated the message, and a paused channel expires nothing.
     long ttlAgo = sent - late - Math.min(ttl, NodeClock.ERROR_MAX.toMillis());
-    long calm = history.mayDistrustClock ? ttlAgo : sent - late;
+    long calm = limits.clocksApart().isZero() ? sent - late : ttlAgo;
     if (sent > expiry + late
         && !history.isDisrupted(topic, calm, at)
         && !channel.isPaused.mayBe(true, ttlAgo, at)) {
