@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.testkit.Await;
+import io.herald.testkit.CommandBytes;
 import io.herald.testkit.FreePort;
+import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.PrintStream;
@@ -118,6 +120,46 @@ class AllNodesTest {
     for (NodeUnderTest node : NODES) {
       node.post("/topic/delete?topic=grown");
     }
+  }
+
+  @Test
+  void anyNodeCancelsAndReplacesTheRemindersOfAllNodes() throws Exception {
+    NodeUnderTest first = NODES.get(0);
+    NodeUnderTest second = NODES.get(1);
+    second.post("/topic/create?topic=later");
+    second.post("/message/cancel?topic=later&key=k"); // the first node lacks the topic
+    first.post("/topic/create?topic=later");
+    for (String key : List.of("http", "tcp", "moved", "kept")) {
+      first.publish("later&at=1&key=" + key, key);
+    }
+
+    second.post("/message/cancel?topic=later&key=http");
+    try (NsqConnection client = second.connection()) {
+      client.send(CommandBytes.pub("later key=tcp cancel=true", new byte[0]));
+      client.send(CommandBytes.pub("later key=moved at=1 replace=true once=1", new byte[] {'a'}));
+      client.send(CommandBytes.pub("later", new byte[] {'b'}));
+      for (int n = 0; n < 3; n++) {
+        assertThat(client.reply().text()).isEqualTo("OK");
+      }
+    }
+    first.publish("later&at=1&key=moved", "newer");
+    second.publish("later&key=moved&at=1&replace=true&once=1", "a duplicate cancels nothing");
+
+    assertThat(received(first, 2)).containsExactly("kept", "newer");
+    assertThat(received(second, 2)).containsExactly("a", "b");
+    for (NodeUnderTest node : NODES) {
+      node.post("/topic/delete?topic=later");
+    }
+  }
+
+  private static List<String> received(NodeUnderTest node, int count) throws Exception {
+    List<String> bodies = new ArrayList<>();
+    try (NsqConnection consumer = node.consumer("later", "c", 9)) {
+      while (bodies.size() < count) {
+        bodies.add(NodeUnderTest.next(consumer).text());
+      }
+    }
+    return bodies;
   }
 
   @Test

@@ -106,6 +106,7 @@ class FrozenFormatsTest {
       lookup.registry.RegistryParts#CHECKSUMS
       lookup.registry.RegistryParts#COUNT
       lookup.registry.ReplicatedPart$PartKey#PREFIX
+      node.KeyCancellations#NAME
       node.TopicSettingsSync#NAME
       node.tls.GossipRelay#PROTOCOL
       persistence.RecordSerializer#IDENTIFIER

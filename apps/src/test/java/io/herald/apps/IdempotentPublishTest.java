@@ -25,7 +25,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -100,6 +102,51 @@ class IdempotentPublishTest {
   private static void send(NsqConnection client, String line, String body) throws Exception {
     client.send(CommandEncoder.withBody(body.getBytes(UTF_8), line));
     assertThat(client.reply().text()).isEqualTo("OK");
+  }
+
+  @Test
+  void keysHoldAcrossExpansionsEmptyingAndARestart() throws Exception {
+    Map<String, String> ids = new TreeMap<>();
+    for (int partitions : List.of(1, 3, 4)) {
+      post("/topic/partition/expand?topic=grown&partition_num=" + partitions, "");
+      for (int n = 0; n < 8; n++) {
+        String key = partitions + "-" + n;
+        String target = "/pub?topic=grown&once=" + key + (n % 2 == 0 ? "&key=" + key : "");
+        ids.put(target, id(post(target, "first")));
+      }
+    }
+    assertThat(ids.values()).anyMatch(id -> id.startsWith("0003"));
+    post("/topic/empty?topic=grown", "");
+    stop();
+    start();
+
+    for (var each : ids.entrySet()) {
+      HttpResponse<String> retry = post(each.getKey(), "retry");
+      assertThat(isRepeat(retry)).as(each.getKey()).isTrue();
+      assertThat(id(retry)).isEqualTo(each.getValue());
+    }
+  }
+
+  @Test
+  void aPublishDoesNotOvertakeOneWhoseKeyIsBeingLookedUp() throws Exception {
+    post("/topic/create?topic=grown", "");
+    post("/topic/partition/expand?topic=grown&partition_num=2", "");
+    List<String> bodies = IntStream.range(0, 200).mapToObj(Integer::toString).toList();
+    try (NsqConnection client = connect()) {
+      for (String body : bodies) {
+        String once = body.endsWith("0") ? " once=" + body : "";
+        client.send(CommandEncoder.withBody(body.getBytes(UTF_8), "PUB grown key=k" + once));
+      }
+      for (int n = 0; n < bodies.size(); n++) {
+        assertThat(client.reply().text()).isEqualTo("OK");
+      }
+      client.identify("{}");
+      client.sub("grown", "all");
+      client.rdy(bodies.size());
+      for (String body : bodies) {
+        assertThat(NodeUnderTest.next(client).text()).isEqualTo(body);
+      }
+    }
   }
 
   /** All messages of the topic, by body. */

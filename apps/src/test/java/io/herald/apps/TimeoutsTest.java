@@ -46,7 +46,7 @@ class TimeoutsTest {
 
   @Test
   void aDelayedPublishIsStoredOrRejectedBeforeItsOutcomeBecomesUnknown() {
-    assertAscending(Timeouts.APPEND_WAIT, Timeouts.APPEND);
+    assertAscending(Timeouts.APPEND_CHECK, Timeouts.APPEND_WAIT, Timeouts.APPEND);
     assertAscending(Timeouts.SPACE_WAIT, Timeouts.APPEND);
     assertAscending(Timeouts.SEND_PERIOD, Timeouts.APPEND);
   }

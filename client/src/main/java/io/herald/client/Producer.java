@@ -203,8 +203,7 @@ public final class Producer implements AutoCloseable {
   /**
    * Cancels the deferred messages with this partition key in every channel, unless they have been
    * delivered, and blocks until that is stored. It fails as {@link #publish(String, byte[])} does,
-   * and needs Herald. Of several independent nodes, it reaches the one that gets the key's messages
-   * at that moment.
+   * and needs Herald.
    */
   public void cancel(String topic, String partitionKey) throws IOException, InterruptedException {
     await(accept(Pending.cancellation(topic, partitionKey, System.nanoTime() + timeoutNanos)));

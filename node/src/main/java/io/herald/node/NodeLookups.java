@@ -5,6 +5,7 @@ import static io.herald.node.Steps.bound;
 import akka.actor.typed.ActorSystem;
 import io.herald.broker.BrokerStore;
 import io.herald.broker.LocalBroker;
+import io.herald.broker.api.OtherNodes;
 import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.TopicListener;
 import io.herald.broker.request.BrokerException;
@@ -71,6 +72,7 @@ final class NodeLookups implements KnownChannels {
   private final ClusterView cluster;
   private final Nsqlookupds lookupds;
   private final TopicSettingsSync settingsSync;
+  private final KeyCancellations cancellations;
   private final BooleanSupplier isImporting;
 
   NodeLookups(
@@ -87,6 +89,7 @@ final class NodeLookups implements KnownChannels {
     var timing = Nsqlookupds.Timing.of(settings.auth().httpClientRequestTimeout());
     lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
     settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
+    cancellations = new KeyCancellations(system, cluster);
   }
 
   LookupRegistry registry() {
@@ -111,6 +114,9 @@ final class NodeLookups implements KnownChannels {
     lookup.describeWith(topic -> partitions(broker, topic));
     broker.servingPeers(this::servingPeers);
     settingsSync.serve(broker);
+    if (!settings.store().store().isShared()) {
+      cancellations.serve(broker);
+    }
   }
 
   /** The other nodes that are reachable, and that the lookup registry offers to clients. */
@@ -252,6 +258,12 @@ final class NodeLookups implements KnownChannels {
             .isPath() // a node on a Unix socket does not use nsqlookupds
         ? CompletableFuture.completedFuture(Listing.NONE)
         : lookupds.listing(topic);
+  }
+
+  @Override
+  public Optional<OtherNodes> otherNodes() {
+    boolean areAny = !settings.store().store().isShared() && cluster.members().size() > 1;
+    return areAny ? Optional.of(cancellations) : Optional.empty();
   }
 
   @Override

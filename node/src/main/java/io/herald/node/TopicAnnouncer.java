@@ -107,7 +107,7 @@ record TopicAnnouncer(LookupRegistry lookup, Optional<Nsqlookupds> lookupds)
   private static TopicSpec specOf(TopicLayout layout) {
     int pinned = layout.keyPartitions() < layout.partitions() ? layout.keyPartitions() : 0;
     return new TopicSpec(
-        layout.partitions(), layout.isOrdered(), pinned, false, layout.hasOverflow());
+        layout.partitions(), layout.isOrdered(), pinned, false, layout.hasOverflow(), 0);
   }
 
   @Override

@@ -88,8 +88,11 @@ final class AppendQueue {
 
   /** Whether the occurrence of a schedule is waiting or being written. */
   boolean hasOccurrences() {
-    return Stream.concat(waiting.stream(), writing.appends.stream())
-        .anyMatch(each -> !each.metadata().marks().occurrences().isEmpty());
+    return unstored().anyMatch(each -> !each.metadata().marks().occurrences().isEmpty());
+  }
+
+  Stream<Append> unstored() {
+    return Stream.concat(waiting.stream(), writing.appends.stream());
   }
 
   /** The first append of the next batch; the queue must not be empty. */

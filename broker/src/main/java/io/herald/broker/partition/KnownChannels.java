@@ -1,8 +1,10 @@
 package io.herald.broker.partition;
 
+import io.herald.broker.api.OtherNodes;
 import io.herald.lookup.announce.Listing;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -25,5 +27,10 @@ public interface KnownChannels {
   /** How long after its start a topic keeps retrying an incomplete lookup. */
   default Duration retryTimeout() {
     return Duration.ZERO;
+  }
+
+  /** The nodes that may have their own part of any topic; empty if there are none. */
+  default Optional<OtherNodes> otherNodes() {
+    return Optional.empty();
   }
 }

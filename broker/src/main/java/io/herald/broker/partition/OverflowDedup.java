@@ -296,6 +296,10 @@ final class OverflowDedup {
     }
   }
 
+  boolean isPending(DedupKey key) {
+    return newest.containsKey(key);
+  }
+
   boolean isEmpty() {
     return newest.isEmpty();
   }

@@ -16,6 +16,7 @@ import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
@@ -56,6 +57,9 @@ public interface PartitionAccess {
 
   /** False only if every message that was published as deferred has ended in all channels. */
   boolean mayHaveDeferred();
+
+  /** Answers {@code FindKeys}, or rejects it while the partition does not know its keys. */
+  void findKeys(List<DedupKey> keys, ReplyTarget replyTo);
 
   /** The partition's schedule with this name or, if the name is empty, all of them. */
   List<ScheduleStatus> schedules(String name);

@@ -368,7 +368,7 @@ public interface Reconfiguration extends Change, Retryable {
       }
       OrderingRules.requireOnePartition(topic.config().channels(), partitions);
       boolean keepsKeys = !remapsKeys && (hasDeferred || OrderingRules.ordersByKey(topic));
-      return List.of(new TopicEvent.PartitionsAdded(partitions, keepsKeys));
+      return List.of(new TopicEvent.PartitionsAdded(partitions, keepsKeys, 0));
     }
 
     @Override

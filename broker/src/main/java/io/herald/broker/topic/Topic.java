@@ -32,9 +32,11 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.format.DataFormat;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.topic.TopicEvent;
+import io.herald.persistence.topic.TopicEvent.PartitionsAdded;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
@@ -232,7 +234,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       host.tell(new ShardHost.Envelope(key(), (NodeMessage) forward.command(), 0));
     } else if (effect instanceof TopicLifecycle.Store store) {
       kept.persist(
-          store.events(),
+          store.events().stream().map(this::dated).toList(),
           () -> {
             shared.heap().resized(name, kept.state());
             apply(new Stored(Optional.of(kept.state())));
@@ -256,6 +258,13 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     } else {
       throw new AssertionError("unhandled " + effect);
     }
+  }
+
+  /** The time of an expansion tells the partitions how long they must look up keys elsewhere. */
+  private TopicEvent dated(TopicEvent event) {
+    return event instanceof PartitionsAdded added && shared.directory().has(DataFormat.V10)
+        ? new PartitionsAdded(added.partitions(), added.keepsKeys(), NodeClock.millis())
+        : event;
   }
 
   private static <M> void send(TopicLifecycle.Send<M> send) {

@@ -14,7 +14,7 @@ import java.time.Duration;
  *                                 ├► BROKER_CHANGE ─► DISK_CHANGE
  *                                 └► BROKER_REQUEST ─► TOPIC_REQUEST ─┬► LEADER_WAIT ─► FAILOVER
  *                                                                     └► ARCHIVE_WAIT, audits
- * APPEND ─► APPEND_WAIT, SPACE_WAIT, SEND_PERIOD
+ * APPEND ─► SPACE_WAIT, SEND_PERIOD, APPEND_WAIT ─► APPEND_CHECK
  * RAFT_COMMIT ─► RAFT_SLOW_CALL ─► RAFT_CALL
  * LEAVING ─► TRANSFER_PREPARATION + RAFT_FLUSH + RAFT_TRANSFER, LEASE_FLUSH + LEASE_RELEASE
  * </pre>
@@ -71,6 +71,9 @@ public final class Timeouts {
 
   /** How long an append may wait for space in a full partition, or for a deduplication check. */
   public static final Duration APPEND_WAIT = APPEND.minusSeconds(2);
+
+  /** How long an append waits for other partitions or nodes, after the previous check has ended. */
+  public static final Duration APPEND_CHECK = APPEND_WAIT.dividedBy(2);
 
   /** How long publishes wait for compression and uploads to free disk space. */
   public static final Duration SPACE_WAIT = APPEND.dividedBy(2);

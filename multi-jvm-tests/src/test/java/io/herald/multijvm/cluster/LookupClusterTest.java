@@ -218,6 +218,10 @@ class LookupClusterTest {
         "the inherited channel has the message",
         () -> nsqd(0).channelStats("left", "ch").get("depth").asInt(),
         depth -> depth == 1);
+    assertThat(nsqd(0).post("/message/cancel?topic=left&key=k", "").text())
+        .contains("not all nodes have canceled the key");
+    assertThat(nsqd(0).post("/pub?topic=left&key=k&at=1&replace=true", "m").text())
+        .contains("a replacement needs all nodes");
   }
 
   /** A condition on a response. */

@@ -169,7 +169,7 @@ final class Publisher {
   private boolean isKeyKnown(Batch batch) {
     return run.history.now() - batch.first().publish.begin < KEY_KNOWN_FOR.toMillis()
         && Stream.concat(
-                batch.topic().reshapes.stream(),
+                batch.topic().deletions.stream(),
                 run.history.restores.stream().map(History.Restore::call))
             .noneMatch(each -> each.overlaps(batch.first().publish.begin, Long.MAX_VALUE));
   }

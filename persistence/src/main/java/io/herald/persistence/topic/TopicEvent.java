@@ -34,8 +34,12 @@ public sealed interface TopicEvent {
 
   record ChannelDeleted(ChannelName channel) implements TopicEvent {}
 
-  /** The topic now has this many partitions. Keys are rehashed unless {@code keepsKeys} is set. */
-  record PartitionsAdded(int partitions, boolean keepsKeys) implements TopicEvent {}
+  /**
+   * The topic now has this many partitions. Keys are rehashed unless {@code keepsKeys} is set.
+   *
+   * @param millis when the event is stored, since the epoch; 0 before format 10
+   */
+  record PartitionsAdded(int partitions, boolean keepsKeys, long millis) implements TopicEvent {}
 
   /** The topic was given a partition for low-priority messages. */
   enum OverflowAdded implements TopicEvent {

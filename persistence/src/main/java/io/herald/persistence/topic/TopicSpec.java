@@ -14,13 +14,16 @@ import java.util.Arrays;
  * @param hasMovedKeys whether adding partitions has ever moved keys to other partitions
  * @param hasOverflow whether there is also a partition for low-priority messages, with the index
  *     {@link MessageId#OVERFLOW_PARTITION}. It is not counted in {@code partitions}
+ * @param expandedMillis when partitions were last added or keys remapped, in epoch milliseconds; 0
+ *     if never, or before format 10
  */
 public record TopicSpec(
     int partitions,
     boolean isOrdered,
     int pinnedPartitions,
     boolean hasMovedKeys,
-    boolean hasOverflow) {
+    boolean hasOverflow,
+    long expandedMillis) {
   /** Nothing is specified: the node's defaults apply. */
   public static final TopicSpec UNSPECIFIED = new TopicSpec(0, false);
 
@@ -32,7 +35,7 @@ public record TopicSpec(
 
   /** The options of a new topic. */
   public TopicSpec(int partitions, boolean isOrdered) {
-    this(partitions, isOrdered, 0, false, false);
+    this(partitions, isOrdered, 0, false, false, 0);
   }
 
   public static TopicSpec of(int partitions) {
@@ -41,19 +44,23 @@ public record TopicSpec(
 
   /** A copy with {@code total} partitions. Keys are rehashed unless {@code keepsKeys} is set. */
   public TopicSpec expanded(int total, boolean keepsKeys) {
+    return expanded(total, keepsKeys, expandedMillis);
+  }
+
+  private TopicSpec expanded(int total, boolean keepsKeys, long millis) {
     return keepsKeys
-        ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys, hasOverflow)
-        : new TopicSpec(total, isOrdered, 0, true, hasOverflow);
+        ? new TopicSpec(total, isOrdered, keyPartitions(), hasMovedKeys, hasOverflow, millis)
+        : new TopicSpec(total, isOrdered, 0, true, hasOverflow, millis);
   }
 
   public TopicSpec apply(TopicEvent event) {
     if (event instanceof TopicEvent.TopicCreated created) {
       return created.spec();
     } else if (event instanceof TopicEvent.PartitionsAdded added) {
-      return expanded(added.partitions(), added.keepsKeys());
+      return expanded(added.partitions(), added.keepsKeys(), added.millis());
     }
     return event == TopicEvent.OverflowAdded.INSTANCE
-        ? new TopicSpec(partitions, isOrdered, pinnedPartitions, hasMovedKeys, true)
+        ? new TopicSpec(partitions, isOrdered, pinnedPartitions, hasMovedKeys, true, expandedMillis)
         : this;
   }
 

@@ -129,8 +129,7 @@ public final class BackedUpStore implements AutoCloseable {
   }
 
   void createTopic(String name) {
-    append(
-        "topic|" + name, new TopicEvent.TopicCreated(1, new TopicSpec(1, false, 0, false, false)));
+    append("topic|" + name, new TopicEvent.TopicCreated(1, TopicSpec.of(1)));
   }
 
   /** Creates partition 0 of a topic, with one open segment. */

@@ -42,7 +42,7 @@ class TopicRecordsTest extends GoldenFilesTest {
         entry("ChannelCreated", new ChannelCreated(A)),
         entry("ChannelsConfirmed", new TopicEvent.ChannelsConfirmed(7)),
         entry("ChannelDeleted", new ChannelDeleted(new ChannelName("archive.2"))),
-        entry("PartitionsAdded", new PartitionsAdded(300, false)),
+        entry("PartitionsAdded", new PartitionsAdded(300, false, 0)),
         entry("OverflowAdded", TopicEvent.OverflowAdded.INSTANCE),
         entry("TopicPaused", new TopicPaused(true)),
         entry("TopicDeleted", TopicDeleted.INSTANCE),
@@ -127,14 +127,14 @@ class TopicRecordsTest extends GoldenFilesTest {
                 Map.of(),
                 0));
     assertThat(used.channels()).containsExactly(A, B);
-    assertThat(used.apply(new PartitionsAdded(5, true)))
+    assertThat(used.apply(new PartitionsAdded(5, true, 9)))
         .isEqualTo(
             new TopicState(
                 Phase.LIVE,
                 7,
                 Set.of(A, B),
                 true,
-                new TopicSpec(5, false, 3, false, false),
+                new TopicSpec(5, false, 3, false, false, 9),
                 TopicConfig.NONE,
                 6,
                 Map.of(),

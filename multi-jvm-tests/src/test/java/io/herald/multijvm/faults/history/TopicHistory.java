@@ -35,7 +35,7 @@ public final class TopicHistory {
 
   public final Cancellations cancellations = new Cancellations();
 
-  /** Expansions and deletions, after which a deduplication key may be unknown. */
+  /** Expansions and deletions, which change where messages are stored. */
   public final List<Call> reshapes = new CopyOnWriteArrayList<>();
 
   /** Whether keys may have moved to other partitions, so that a replay is not ordered. */
@@ -59,7 +59,9 @@ public final class TopicHistory {
   final List<Call> powerCuts = new CopyOnWriteArrayList<>();
 
   final List<Call> emptyings = new CopyOnWriteArrayList<>();
-  private final List<Call> deletions = new CopyOnWriteArrayList<>();
+
+  /** The only changes after which a deduplication key may be unknown. */
+  public final List<Call> deletions = new CopyOnWriteArrayList<>();
 
   TopicHistory(History history, String name) {
     this.name = name;
