@@ -62,7 +62,9 @@ final class SoakBench {
     String server = "--server=" + LocalSite.address(site.nodes.get(0));
     String backup = site.directory.resolve("backup").toString();
     Process follower =
-        site.start("follower", List.of("backup", backup, "--follow", "--keep=24h", server));
+        site.start(
+            "follower",
+            List.of("backup", backup, "--follow", "--keep=24h", "--interval=1s", server));
     try (var load = new SoakLoad(site, clock, scale)) {
       for (int step = 0; step < STEPS; step++) {
         var meter = new CpuMeter(List.of(site.nodes.get(0).pid().orElseThrow()));
@@ -97,13 +99,13 @@ final class SoakBench {
     var usage = new ProcessUsage(pid);
     samples.add(step, name + ": live heap, MiB", live / MIB);
     samples.add(step, name + ": native memory, MiB", usage.residentBytes() / MIB - HEAP_MIB);
-    samples.add(step, name + ": threads", usage.threads());
-    samples.add(step, name + ": open files", usage.openFiles());
+    samples.add(step, name + ": threads", (double) usage.threads());
+    samples.add(step, name + ": open files", (double) usage.openFiles());
   }
 
   private void sampleFiles(int step, String name, Path directory) {
     var sizes = LiveFiles.below(directory).mapToLong(LiveFiles::bytes).summaryStatistics();
-    samples.add(step, name + ": files on disk", sizes.getCount());
+    samples.add(step, name + ": files on disk", (double) sizes.getCount());
     samples.add(step, name + ": disk space, MiB", sizes.getSum() / MIB);
   }
 
