@@ -7,7 +7,7 @@ use_directory_urls: false # pages can be read without a server; only the search 
 theme:
   name: readthedocs
   highlightjs: false # would come from another server
-  navigation_depth: 2
+  navigation_depth: 3
 extra_css:
   - docs/site.css
 nav:
@@ -70,18 +70,79 @@ nav:
       - docs/guide/opentelemetry.md
       - docs/guide/spark.md
   - Reference:
-      - docs/reference/settings.md
-      - docs/reference/commands.md
-      - docs/reference/http-api.md
-      - docs/reference/metrics.md
-      - docs/reference/alerts.md
-      - docs/reference/protocol.md
-      - docs/reference/json-paths.md
-      - docs/reference/storage-format.md
-      - docs/reference/access-control.md
-      - docs/reference/limits.md
-      - docs/reference/failure-detection.md
-      - docs/reference/library-workarounds.md
+      - docs/reference/README.md
+      - Interfaces:
+          - docs/reference/settings.md
+          - docs/reference/commands.md
+          - docs/reference/http-api.md
+          - docs/reference/protocol.md
+          - docs/reference/metrics.md
+          - docs/reference/alerts.md
+          - docs/reference/error-codes.md
+          - docs/reference/values.md
+          - docs/reference/json-paths.md
+          - docs/reference/limits.md
+      - Messages and topics:
+          - docs/reference/attempts.md
+          - docs/reference/dead-letter-topics.md
+          - docs/reference/deferred-messages.md
+          - docs/reference/cron.md
+          - docs/reference/ordering.md
+          - docs/reference/deduplication.md
+          - docs/reference/replay-and-seek.md
+          - docs/reference/message-states.md
+          - docs/reference/deletion.md
+          - docs/reference/ephemeral-channels.md
+          - docs/reference/topic-changes.md
+          - docs/reference/publish-rates.md
+      - Clients and tools:
+          - docs/reference/http-consumers.md
+          - docs/reference/closed-connections.md
+          - docs/reference/java-client-details.md
+          - docs/reference/youzan-clients.md
+          - docs/reference/cloudevents-format.md
+          - docs/reference/spark-options.md
+          - docs/reference/command-behavior.md
+          - docs/reference/nsq-tools.md
+      - Pipes and logs:
+          - docs/reference/pipes-file.md
+          - docs/reference/pipe-input-details.md
+          - docs/reference/pipe-steps.md
+          - docs/reference/pipe-output-details.md
+          - docs/reference/pipe-errors.md
+          - docs/reference/site-copies.md
+          - docs/reference/otlp.md
+          - docs/reference/flume.md
+          - docs/reference/storm-sizing.md
+      - Nodes:
+          - docs/reference/configuration-files.md
+          - docs/reference/jvm.md
+          - docs/reference/clocks.md
+          - docs/reference/access-control.md
+          - docs/reference/credentials.md
+          - docs/reference/monitoring-details.md
+          - docs/reference/console-details.md
+          - docs/reference/nsqd-import.md
+          - docs/reference/helm-chart.md
+      - Clusters and storage:
+          - docs/reference/cluster-nodes.md
+          - docs/reference/replicated-store.md
+          - docs/reference/cassandra.md
+          - docs/reference/sizing.md
+          - docs/reference/failure-detection.md
+          - docs/reference/failover-times.md
+          - docs/reference/lost-quorum.md
+          - docs/reference/backups.md
+          - docs/reference/standby-sites.md
+          - docs/reference/archive.md
+          - docs/reference/verification.md
+          - docs/reference/irreversible-steps.md
+          - docs/reference/storage-format.md
+      - Measurements and internals:
+          - docs/reference/benchmark-method.md
+          - docs/reference/feature-costs.md
+          - docs/reference/workload-benchmarks.md
+          - docs/reference/library-workarounds.md
       - docs/differences-from-nsqd.md
       - docs/performance.md
       - docs/reliability.md

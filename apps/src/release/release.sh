@@ -104,7 +104,7 @@ gather() {
   mkdir -p "$1"
   cp -RL "$home/herald" "$home/README.md" "$home/SECURITY.md" "$home/CONTRIBUTING.md" "$home/ARCHITECTURE.md" \
     "$home/LICENSE" "$home/NOTICE" "$home/docs" "$home"/apps/src/package/* "$1"
-  sed "s/^## \[Unreleased\]/## [$number] - $(date -ud "@$epoch" +%F)/; /^The first version will/,+1d" \
+  sed "s/^## \[Unreleased\]/## [$number] - $(date -ud "@$epoch" +%F)/" \
     "$home/CHANGELOG.md" >"$1/CHANGELOG.md"
   sed -i -E "/^#/d; s/^(version|appVersion): .*/\1: \"$number\"/" "$1/chart/Chart.yaml"
   for tool in $TOOLS; do

@@ -22,8 +22,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Parses the times that users give to commands and to the HTTP API, as docs/guide/replay.md lists
- * them. Text that could mean two different moments is rejected.
+ * Parses the times that users give to commands and to the HTTP API, as docs/reference/values.md
+ * lists them. Text that could mean two different moments is rejected.
  */
 public final class TimeText {
   /** The accepted forms, for help and error messages. */

@@ -33,8 +33,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests a million deferred messages. Prints rates and lateness for docs/guide/delay.md, but asserts
- * only what holds on any machine.
+ * Tests a million deferred messages. Prints rates and lateness for
+ * docs/reference/deferred-messages.md, but asserts only what holds on any machine.
  */
 @HeraldOnly("keeps deferred messages in memory, in a separate queue for each channel")
 @Timeout(900)

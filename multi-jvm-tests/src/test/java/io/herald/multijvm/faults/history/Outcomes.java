@@ -5,7 +5,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * I11: a trace says how a retained message has ended in a channel, also after restarts and
- * failovers. The states are those of docs/guide/trace.md. Thread-safe.
+ * failovers. The states are those of docs/reference/message-states.md. Thread-safe.
  */
 public final class Outcomes {
   private record Cause(Call call, String state) {}
