@@ -70,6 +70,7 @@ class ReplicationSimulationTest {
 
   @Test
   @Tag("long")
+  @Tag("turn-0")
   void fixedSeedsPass() throws Exception {
     assertReached(
         output(start(true, "replicas:4+50", "replicas:20001", "replicas:20321")), SITUATIONS);
