@@ -38,6 +38,7 @@ final class Backlog {
   private final LocalBroker broker;
   private final BooleanSupplier hasSuccessor;
   private final BooleanSupplier isNeededForQuorum;
+  private final BooleanSupplier isStopping;
   private final Runnable whenFinished;
   private final AtomicBoolean isAwaited = new AtomicBoolean();
   private final LogLimit waitingLog = new LogLimit(LOG_INTERVAL);
@@ -49,11 +50,13 @@ final class Backlog {
       LocalBroker broker,
       BooleanSupplier hasSuccessor,
       BooleanSupplier isNeededForQuorum,
+      BooleanSupplier isStopping,
       Runnable whenFinished) {
     this.system = system;
     this.broker = broker;
     this.hasSuccessor = hasSuccessor;
     this.isNeededForQuorum = isNeededForQuorum;
+    this.isStopping = isStopping;
     this.whenFinished = whenFinished;
   }
 
@@ -124,6 +127,9 @@ final class Backlog {
   }
 
   private synchronized void polled(boolean areTopicsRunning) {
+    if (isStopping.getAsBoolean()) {
+      return; // another drain or a signal has ended the wait, and timers may no longer start
+    }
     boolean isEmpty = areTopicsRunning && broker.stats().unfinished().isEmpty();
     emptyPolls = isEmpty ? emptyPolls + 1 : 0;
     if (emptyPolls == EMPTY_POLLS) {

@@ -228,7 +228,12 @@ public final class NodeCore {
     ClusterAdmin admin = startAdmin();
     var backlog =
         new Backlog(
-            system, broker, this::hasSuccessor, admin::isNeededForQuorum, shutdown::request);
+            system,
+            broker,
+            this::hasSuccessor,
+            admin::isNeededForQuorum,
+            () -> shutdown.drainingBecause().isPresent(),
+            shutdown::request);
     Map<String, Supplier<Optional<String>>> readiness =
         Map.of(
             "start",
