@@ -128,7 +128,8 @@ public final class ClusterCommand extends CommandGroup {
       @Option(
               names = "--until-empty",
               description =
-                  "Wait until consumers have finished the messages that only this node has.")
+                  "Keep the node running until consumers have finished the messages that only it"
+                      + " has. The command returns at once.")
           boolean untilEmpty,
       @Option(names = "--yes", description = "Proceed even if topics become unavailable.")
           boolean isConfirmed)

@@ -87,7 +87,7 @@ public final class StartScreen {
     return Optional.of(
         settings.auth().adminOpen()
             ? "anyone who can reach a port (--admin-open)"
-            : "from 127.0.0.1, or with the token in " + file.toAbsolutePath().normalize());
+            : "this user on 127.0.0.1, or the token in " + file.toAbsolutePath().normalize());
   }
 
   /** Explains why the settings make the console inaccessible. */

@@ -19,8 +19,8 @@ import java.util.concurrent.CompletionStage;
 public final class DeadLetterGuard {
   /** Why a guest may not consume such a topic. */
   public static final String REASON =
-      "a default dead-letter topic has finished messages; set the channel's dead-letter-topic to"
-          + " make it an ordinary topic";
+      "guests cannot consume a default dead-letter topic; to allow it, name the topic in the"
+          + " channel's dead-letter-topic";
 
   /** What the settings say about a topic; a later constant overrides an earlier one. */
   private enum Use {
