@@ -11,8 +11,10 @@ import io.herald.testkit.FreePort;
 import io.herald.testkit.NsqConnection;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
+import java.io.InputStream;
 import java.io.PrintStream;
 import java.net.Socket;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,12 +30,14 @@ import org.junit.jupiter.api.io.TempDir;
 class AllNodesTest {
   private static final List<NodeUnderTest> NODES = new ArrayList<>();
 
+  private static String seed;
+
   private final ByteArrayOutputStream out = new ByteArrayOutputStream();
   private final ByteArrayOutputStream err = new ByteArrayOutputStream();
 
   @BeforeAll
   static void start(@TempDir Path directory) throws Exception {
-    String seed = FreePort.address();
+    seed = FreePort.address();
     for (String address : List.of(seed, "127.0.0.1:0")) {
       NODES.add(
           new NodeUnderTest(
@@ -149,6 +153,48 @@ class AllNodesTest {
     assertThat(received(second, 2)).containsExactly("a", "b");
     for (NodeUnderTest node : NODES) {
       node.post("/topic/delete?topic=later");
+    }
+  }
+
+  @Test
+  void aCancellationFailsWhileANodeWithRemindersIsStopped(@TempDir Path data) throws Exception {
+    NodeUnderTest first = NODES.get(0);
+    NodeUnderTest third =
+        new NodeUnderTest(
+            data,
+            "--cluster-address=" + FreePort.address(),
+            "--cluster-seed=" + seed,
+            "--broadcast-address=127.0.0.1",
+            "--console-address=");
+    first.post("/topic/create?topic=stopped");
+    third.publish("stopped&defer=3600000&key=k", "reminder");
+    awaitStatuses("up", "up", "up");
+    third.stop();
+    awaitStatuses("away", "up", "up");
+
+    assertThat(first.post(504, "/message/cancel?topic=stopped&key=k").toString())
+        .contains("start or remove it");
+
+    var unused = third.startAgain();
+    awaitStatuses("up", "up", "up");
+    first.post("/message/cancel?topic=stopped&key=k");
+    first.post("/topic/delete?topic=stopped");
+    third.post("/topic/delete?topic=stopped");
+    third.stop();
+    awaitStatuses("up", "up");
+  }
+
+  private static void awaitStatuses(String... sorted) throws Exception {
+    for (NodeUnderTest node : NODES) {
+      URI members = URI.create(node.running().lookupHttp().orElseThrow().url("http") + "/cluster");
+      Await.until(
+          "the members have the expected statuses",
+          () -> {
+            try (InputStream body = members.toURL().openStream()) {
+              return new ObjectMapper().readTree(body).findValuesAsText("status");
+            }
+          },
+          seen -> seen.stream().sorted().toList().equals(List.of(sorted)));
     }
   }
 

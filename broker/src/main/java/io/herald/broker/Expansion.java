@@ -47,10 +47,7 @@ record Expansion(Broker broker, TopicName topic, int partitions, boolean remapsK
   }
 
   private CompletionStage<Boolean> hasDeferred() {
-    return broker
-        .ask(topic, new FindDeferred())
-        .thenApply(
-            all -> all.as(DeferredFound.class).values().stream().anyMatch(DeferredFound::isAny));
+    return broker.ask(topic, new FindDeferred()).thenApply(DeferredFound::isInAny);
   }
 
   /** Asks again, because the topic's first deferred message may have arrived meanwhile. */

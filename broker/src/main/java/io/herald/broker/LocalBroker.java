@@ -16,6 +16,7 @@ import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.ConnectionMessage.Drain;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.Freeze;
+import io.herald.broker.api.OtherNodes;
 import io.herald.broker.api.TopicDirectory;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicsProtocol;
@@ -42,6 +43,8 @@ import io.herald.broker.publish.Publisher;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
+import io.herald.broker.request.FindDeferred;
+import io.herald.broker.request.FindDeferred.DeferredFound;
 import io.herald.broker.request.OrderingRules.Expanded;
 import io.herald.broker.request.PartitionRequest.AwaitChannels;
 import io.herald.broker.request.PartitionResults;
@@ -594,10 +597,42 @@ public final class LocalBroker implements Broker {
         .thenCompose(
             done -> {
               connections.tellAll(Disconnect.INSTANCE);
-              return AskPattern.ask(
-                  topics, TopicsProtocol.Drain::new, Timeouts.BROKER_REQUEST, system.scheduler());
+              return shared
+                  .knownChannels()
+                  .otherNodes()
+                  .map(this::announceReminders)
+                  .orElse(CompletableFuture.completedFuture(null));
             })
+        .thenCompose(
+            done ->
+                AskPattern.ask(
+                    topics, TopicsProtocol.Drain::new, Timeouts.BROKER_REQUEST, system.scheduler()))
         .thenCompose(done -> shards.stop());
+  }
+
+  /** If in doubt, this node has deferred messages. It does not wake idle topics to find out. */
+  private CompletableFuture<Void> announceReminders(OtherNodes others) {
+    Set<TopicName> unfinished = Set.copyOf(stats.unfinished());
+    CompletionStage<Boolean> mayHaveAny =
+        CompletableFuture.completedFuture(!recovered().toCompletableFuture().isDone());
+    for (TopicStats topic : stats.topics().values()) {
+      CompletionStage<Boolean> its =
+          topic.isIdle()
+              ? CompletableFuture.completedFuture(unfinished.contains(topic.name()))
+              : ask(topic.name(), new FindDeferred()).thenApply(DeferredFound::isInAny);
+      mayHaveAny = mayHaveAny.thenCombine(its, Boolean::logicalOr);
+    }
+    return NodeRuntime.current()
+        .completeAfter(
+            Timeouts.APPEND_CHECK,
+            mayHaveAny.exceptionally(unknown -> true).toCompletableFuture(),
+            true)
+        .thenAccept(
+            isAny -> {
+              if (isAny) {
+                others.awaitReturn();
+              }
+            });
   }
 
   @Override

@@ -77,7 +77,8 @@ record KeyCancellations(ActorSystem<?> system, ClusterView cluster) implements O
   /** Independent nodes do not agree on a format, so another release may not know the message. */
   private Optional<String> problem(Member member) {
     if (!member.isReachable()) {
-      return Optional.of("node " + member.endpoint() + " is unreachable; start or remove it");
+      return Optional.of(
+          "node " + member.endpoint() + " is stopped or unreachable; start or remove it");
     }
     return member.version().equals(cluster.self().version())
         ? Optional.empty()
@@ -95,6 +96,11 @@ record KeyCancellations(ActorSystem<?> system, ClusterView cluster) implements O
                             why ->
                                 CompletableFuture.<Done>failedStage(new IllegalStateException(why)))
                         .orElseGet(() -> ask(member.endpoint(), topic, keys))));
+  }
+
+  @Override
+  public void awaitReturn() {
+    cluster.stayMember();
   }
 
   private CompletionStage<Done> ask(String node, TopicName topic, List<String> keys) {

@@ -16,4 +16,7 @@ public interface OtherNodes {
 
   /** Cancels by partition keys wherever possible, and fails unless every node has confirmed. */
   CompletionStage<Done> cancel(TopicName topic, List<String> keys);
+
+  /** Makes their cancellations fail while this node is stopped, because they would miss it. */
+  void awaitReturn();
 }

@@ -143,6 +143,11 @@ public final class ClusterView implements Membership {
             });
   }
 
+  /** Makes the other nodes list this one after it has stopped, until it returns or is removed. */
+  public void stayMember() {
+    peers.tell(Peers.StayMember.INSTANCE);
+  }
+
   private CompletionStage<Done> leave() {
     return AskPattern.ask(peers, Peers.Leave::new, ASK_TIMEOUT, system.scheduler());
   }

@@ -145,6 +145,14 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
 
   record Leaving(NodeId from) implements Command, NodeMessage {}
 
+  /** Replaces {@link Leaving} if the node must stay a member while it is stopped. */
+  record Away(NodeId from) implements Command, NodeMessage {}
+
+  /** Makes this node send {@link Away} when it stops. */
+  enum StayMember implements Command {
+    INSTANCE
+  }
+
   /** Reports that an operator has permanently removed a node, or that its address has changed. */
   record Forget(String address) implements Command, NodeMessage {}
 
@@ -208,6 +216,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   private Set<String> registered = Set.of();
   private Map<Endpoint, ClusterView.NodeProfile> remembered;
   private CompletableFuture<?> written = CompletableFuture.completedFuture(null);
+  private boolean staysMember;
   private long changedAt;
   private Duration tick = TICK;
   private long greetedAt;
@@ -283,7 +292,11 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     } else if (command instanceof DataProbe probe) {
       Optional.ofNullable(peers.get(probe.address())).ifPresent(peer -> peer.probed(now));
     } else if (command instanceof Leaving leaving) {
-      onLeaving(leaving.from());
+      onLeaving(leaving.from(), registered.contains(leaving.from().address()));
+    } else if (command instanceof Away away) {
+      onLeaving(away.from(), true);
+    } else if (command == StayMember.INSTANCE) {
+      staysMember = true;
     } else if (command instanceof Forget forget) {
       forget(forget);
     } else if (command instanceof ForgetEverywhere forget) {
@@ -296,9 +309,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     } else if (command == Tick.INSTANCE) {
       onTick();
     } else if (command instanceof Leave leave) {
-      peers.values().stream()
-          .filter(Peer::isListed)
-          .forEach(peer -> peer.actor().tell(new Leaving(setup.self())));
+      peers.values().stream().filter(Peer::isListed).forEach(this::announceStop);
       var unused = written.thenRun(() -> leave.replyTo().tell(Done.getInstance()));
       return Behaviors.stopped();
     } else {
@@ -467,11 +478,17 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
     }
   }
 
-  private void onLeaving(NodeId from) {
+  /** Independent nodes agree on no format, so another release may not know {@link Away}. */
+  private void announceStop(Peer peer) {
+    boolean isAway = staysMember && peer.greeting().version().equals(HeraldVersion.HERALD_VERSION);
+    peer.actor().tell(isAway ? new Away(setup.self()) : new Leaving(setup.self()));
+  }
+
+  private void onLeaving(NodeId from, boolean isStillMember) {
     Peer peer = peers.get(from.address());
     if (peer != null && peer.is(from)) {
       LOG.info("{} has left the cluster", describe(peer.greeting()));
-      if (registered.contains(from.address())) {
+      if (isStillMember) {
         peer.leave(); // keep the entry, so an operator can still remove it by name
         unreachable.remove(from.address());
         publish();

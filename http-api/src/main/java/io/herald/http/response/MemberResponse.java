@@ -10,8 +10,8 @@ import java.util.List;
  * @param name its {@code --node-name}
  * @param address its cluster address, {@code host:port}; empty if it is standalone
  * @param status up; unreachable if the responding node has no contact with it; lost if it stopped
- *     without leaving, until it returns or is removed; away if it has replicas but was stopped or
- *     has never joined
+ *     without leaving, until it returns or is removed; away if it has replicas or deferred messages
+ *     but was stopped or has never joined
  * @param reachable whether the responding node has two-way contact with it
  * @param tcpAddress the address for NSQ clients
  * @param httpAddress the address of the nsqd HTTP API

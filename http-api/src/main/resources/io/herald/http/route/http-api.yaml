@@ -1988,7 +1988,7 @@ schemas:
     fields:
       name: string
       address: string The cluster address.
-      status: string `up`; `unreachable` if the responding node has no contact with it; `lost` if it stopped without leaving; `away` if it has replicas but was stopped.
+      status: string `up`; `unreachable` if the responding node has no contact with it; `lost` if it stopped without leaving; `away` if it has replicas or deferred messages but was stopped.
       roles: string[]
       reachable: boolean
       version: string
