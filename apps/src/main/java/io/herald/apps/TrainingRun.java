@@ -113,7 +113,7 @@ public final class TrainingRun {
 
   private static void stop(RunningNode node) {
     try {
-      request(node.lookupHttp().orElseThrow(), "POST /cluster/drain", "");
+      request(node.lookupHttp().orElseThrow(), "POST /cluster/drain?confirm=true", "");
     } catch (IOException failure) {
       abort(failure);
     }
