@@ -1,6 +1,5 @@
 package io.herald.tools.source;
 
-
 import java.nio.charset.CharacterCodingException;
 
 /** Turns the bytes of a file or of standard input into messages. Not thread-safe. */
