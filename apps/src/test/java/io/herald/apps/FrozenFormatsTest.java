@@ -35,6 +35,8 @@ import org.junit.jupiter.params.provider.CsvSource;
  * file of a format that is not released yet.
  */
 class FrozenFormatsTest {
+  private static final int NEWEST = DataFormat.NEWEST.number();
+
   private static final String HERALD = "io.herald.";
 
   /** What {@code BrokerSerializer} sends in place of classes that are not records. */
@@ -157,7 +159,9 @@ class FrozenFormatsTest {
     describeAll();
     Map<String, String> frozen = new TreeMap<>();
     List<String> problems = new ArrayList<>();
-    for (DataFormat format : DataFormat.values()) {
+    // Format 9 was frozen in five files, with the numbers 5 to 9.
+    for (int number = DataFormat.OLDEST.number(); number <= NEWEST; number++) {
+      int format = number;
       for (String line : frozenLines(format, frozen)) {
         String[] sides = line.split(" = ?", 2);
         frozen.put(sides[0], sides[1]);
@@ -165,10 +169,10 @@ class FrozenFormatsTest {
       frozen.forEach(
           (key, parts) -> {
             if (!current.containsKey(key)
-                || !rule(key).allows(parts, current.get(key), format != DataFormat.NEWEST)) {
+                || !rule(key).allows(parts, current.get(key), format != NEWEST)) {
               problems.add(
                   "%n%s%n  is in format %s: %s%n  is now: %s"
-                      .formatted(key, format.number(), parts, current.getOrDefault(key, "gone")));
+                      .formatted(key, format, parts, current.getOrDefault(key, "gone")));
             }
           });
     }
@@ -186,11 +190,10 @@ class FrozenFormatsTest {
   }
 
   /** Never replaces the file of a released format. */
-  private List<String> frozenLines(DataFormat format, Map<String, String> earlier)
-      throws IOException {
-    String suffix = format == DataFormat.OLDEST ? "" : "-" + format.number();
+  private List<String> frozenLines(int format, Map<String, String> earlier) throws IOException {
+    String suffix = format == DataFormat.OLDEST.number() ? "" : "-" + format;
     Path file = Path.of("src/test/resources/frozen-formats" + suffix + ".txt");
-    if (format != DataFormat.NEWEST || !Files.notExists(file)) {
+    if (format != NEWEST || !Files.notExists(file)) {
       return Files.readAllLines(file);
     }
     file = file.resolveSibling("unreleased-format.txt");

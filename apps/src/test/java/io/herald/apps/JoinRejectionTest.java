@@ -93,7 +93,11 @@ class JoinRejectionTest {
       assertThat(node.lines()).isEmpty();
       assertThat(node.errors())
           .containsExactly(
-              "herald: cannot start: " + DIFFER + "version is 9.7 here and " + series + " there");
+              "herald: cannot start: "
+                  + DIFFER
+                  + "version is 9.7 here and "
+                  + series
+                  + " there (upgrade by one minor version at a time, or stop all nodes first)");
     }
   }
 

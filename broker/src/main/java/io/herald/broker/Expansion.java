@@ -21,11 +21,7 @@ record Expansion(Broker broker, TopicName topic, int partitions, boolean remapsK
       "Keys were remapped while messages were deferred. Canceling or replacing by key may miss"
           + " those messages.";
 
-  /** {@code canCancel} is whether the data format has markers. */
-  CompletionStage<Expanded> run(boolean canCancel) {
-    if (!canCancel) {
-      return expand(false);
-    }
+  CompletionStage<Expanded> run() {
     return broker
         .ask(topic, new ShowExpansion())
         .thenApply(Expansion::expanded)

@@ -73,7 +73,6 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
 import io.herald.config.TlsSettings;
@@ -722,7 +721,7 @@ public final class LocalBroker implements Broker {
   @Override
   public CompletionStage<Expanded> expandTopic(
       TopicName topic, int partitions, boolean remapsKeys) {
-    return new Expansion(this, topic, partitions, remapsKeys).run(directory.has(DataFormat.V8));
+    return new Expansion(this, topic, partitions, remapsKeys).run();
   }
 
   @Override

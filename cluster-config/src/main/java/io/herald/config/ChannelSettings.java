@@ -1,13 +1,11 @@
 package io.herald.config;
 
-import io.herald.common.format.DataFormat;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * The settings of one channel, which can change at runtime. An empty {@code deadLetterTopic} means
@@ -216,16 +214,6 @@ public record ChannelSettings(
   /** Parses only {@code max-in-flight}. */
   public static int maxInFlightIn(Map<String, String> values) {
     return MAX_IN_FLIGHT.valueIn(values);
-  }
-
-  /** The data format that a change of settings needs; an empty string removes a setting. */
-  public static DataFormat formatFor(Map<String, String> change) {
-    String rate = change.getOrDefault(RATE_LIMIT.name(), "");
-    boolean isNew =
-        (!rate.isEmpty() && !MessageRate.parse(rate).isPerSecond())
-            || Stream.of(RETRY_DELAY, MAX_RETRY_DELAY, MSG_TIMEOUT, MAX_MSG_TIMEOUT, MAX_IN_FLIGHT)
-                .anyMatch(setting -> !change.getOrDefault(setting.name(), "").isEmpty());
-    return isNew ? DataFormat.V8 : DataFormat.OLDEST;
   }
 
   /** The limit on deliveries per second, which may be a fraction; 0 = no limit. */

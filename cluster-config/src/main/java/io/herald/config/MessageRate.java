@@ -36,7 +36,7 @@ record MessageRate(int count, Duration period) {
     return count == 0 ? UNLIMITED : new MessageRate(count, period);
   }
 
-  boolean isPerSecond() {
+  private boolean isPerSecond() {
     return period.equals(SECOND);
   }
 

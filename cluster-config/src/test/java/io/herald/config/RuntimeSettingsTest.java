@@ -3,7 +3,6 @@ package io.herald.config;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.herald.common.format.DataFormat;
 import io.herald.config.ChannelSettings.Unwanted;
 import java.time.Duration;
 import java.time.Instant;
@@ -68,14 +67,6 @@ class RuntimeSettingsTest {
       assertThatThrownBy(() -> RuntimeSettings.CHANNEL.checkGiven("rate-limit", invalid))
           .hasMessageEndingWith("such as 50, 100/m or 1000/h");
     }
-  }
-
-  @Test
-  void onlyValuesThatOlderReleasesWouldMisreadNeedFormat8() {
-    assertThat(ChannelSettings.formatFor(Map.of("rate-limit", "5", "retry-delay", "")))
-        .isEqualTo(DataFormat.OLDEST);
-    assertThat(ChannelSettings.formatFor(Map.of("rate-limit", "5/m"))).isEqualTo(DataFormat.V8);
-    assertThat(ChannelSettings.formatFor(Map.of("max-in-flight", "2"))).isEqualTo(DataFormat.V8);
   }
 
   @Test

@@ -142,12 +142,6 @@ record Changes(
           query.find("node").map(node -> List.of(nodes.named(node))).orElseGet(nodes::heralds);
       return all(of, user, method, "/" + path + "?" + without(raw, "node"), body);
     }
-    if (path.equals("topic/empty") && !query.isTrue("channels")) {
-      // A node of release 1.0 would empty the channels too. It rejects this parameter instead.
-      List<Node> of = nodes.of(query.require("topic", "MISSING_ARG_TOPIC"));
-      String guard = query.find("dry_run").isPresent() ? "" : "&dry_run=false";
-      return all(of, user, method, target + guard, body);
-    }
     return changeTopic(user, method, path, query, body);
   }
 

@@ -205,12 +205,9 @@ record ConfigureRoutes(
   }
 
   private static void checkChannel(Exchange exchange, Map<String, String> values, String where) {
-    if (values.isEmpty()) {
-      return;
-    } else if (exchange.request().getHeader(RESTORED).isEmpty()) {
+    if (!values.isEmpty() && exchange.request().getHeader(RESTORED).isEmpty()) {
       rejectMistakes(values, where);
     }
-    exchange.requireFormat(ChannelSettings.formatFor(values), "these channel settings");
   }
 
   /**

@@ -31,9 +31,7 @@ import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.stats.MetricsHistory;
 import io.herald.broker.stats.TopicStats;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.config.BrokerSettings;
 import io.herald.config.HeraldVersion;
 import io.herald.config.LoadedSettings;
@@ -170,10 +168,7 @@ public final class NsqdRoutes implements HttpSite {
     DeadLetterRoutes.addTo(routes, brokers);
     ReplayRoute.addTo(routes, brokers);
     long maxMsgSize = this.settings.maxMsgSize();
-    new ImportRoutes(
-            runtime,
-            new ImportService(broker, status.store(), maxMsgSize, FormatInUse.of(runtime.system())),
-            maxMsgSize)
+    new ImportRoutes(runtime, new ImportService(broker, status.store(), maxMsgSize), maxMsgSize)
         .addTo(routes);
     ConnectionRoutes.addTo(routes, broker.stats());
     boolean isShared = settings.settings().store().store().isShared();
@@ -236,12 +231,6 @@ public final class NsqdRoutes implements HttpSite {
     }
     if (exchange.query().isTrue("channels")) {
       return broker.change(topic, new EmptyTopic());
-    }
-    if (!FormatInUse.of(runtime.system()).get().isAtLeast(DataFormat.V6)) {
-      throw new HttpError(
-          503,
-          "NOT_AVAILABLE - until all nodes are upgraded, a topic can be emptied only together"
-              + " with its channels (channels=true)");
     }
     return broker.change(topic, new DropHeld());
   }

@@ -8,7 +8,6 @@ import io.herald.broker.Broker;
 import io.herald.broker.Schedules;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.schedule.ScheduleSpec;
-import io.herald.common.format.DataFormat;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ScheduleList;
 import io.herald.http.response.ScheduleList.Handled;
@@ -123,7 +122,6 @@ record ScheduleRoutes(
             throw HttpError.invalid("schedule " + name + ": body: larger than --max-msg-size");
           }
         });
-    exchange.requireFormat(DataFormat.V8, "schedules");
   }
 
   private CompletionStage<Handled> delete(Exchange exchange) {

@@ -9,12 +9,10 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.Membership;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
-import io.herald.common.format.DataFormat;
 import io.herald.common.format.FileFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -150,14 +148,10 @@ final class AuditKeeper {
     save();
   }
 
-  private boolean isFormatOn() {
-    return FormatInUse.of(system).get().isAtLeast(DataFormat.V8);
-  }
-
   private void send() {
     List<Entry> entries = new ArrayList<>();
     unsent.drainTo(entries);
-    if (entries.isEmpty() || cluster.reachable().isEmpty() || !isFormatOn()) {
+    if (entries.isEmpty() || cluster.reachable().isEmpty()) {
       return;
     }
     ClusterView.Member self = cluster.self();
@@ -181,7 +175,7 @@ final class AuditKeeper {
   }
 
   private synchronized void save() {
-    if (isClosed || !isFormatOn() || !isUnsaved.getAndSet(false)) {
+    if (isClosed || !isUnsaved.getAndSet(false)) {
       return;
     }
     try {

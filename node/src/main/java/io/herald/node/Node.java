@@ -26,7 +26,6 @@ import io.herald.cluster.membership.ClusterConfig;
 import io.herald.cluster.membership.ClusterView;
 import io.herald.cluster.membership.Membership;
 import io.herald.cluster.membership.SharedState;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
@@ -148,8 +147,7 @@ public final class Node implements NodePorts {
   private void shareAdminTokens() {
     DefaultAccess access = authenticator.defaults();
     cluster.announce(() -> ClusterView.NodeProfile.starting(Optional.of(access.tokenHash())));
-    access.trust(
-        new DefaultAccess.Members(cluster::adminTokenHashes, cluster::hostsWithoutAdminToken));
+    access.trust(cluster::adminTokenHashes);
   }
 
   @Override
@@ -191,8 +189,7 @@ public final class Node implements NodePorts {
   }
 
   private ImportService importService() {
-    return new ImportService(
-        broker, core.store(), settings.broker().maxMsgSize(), FormatInUse.of(system));
+    return new ImportService(broker, core.store(), settings.broker().maxMsgSize());
   }
 
   @Override

@@ -144,8 +144,9 @@ public final class NodeCore {
     cluster = ports.join(system, agreement.isPresent() ? agreement.get() : SharedState.NONE);
     if (isShared()) { // a node whose settings differ must neither join Raft nor lead a shard
       awaitOthers("contacting the other nodes", cluster.checkSettings(), Timeouts.START_STEP);
-      store.replication().ifPresent(ReplicationService::allowJoining);
     }
+    formats.beginWriting();
+    store.replication().ifPresent(ReplicationService::allowJoining);
   }
 
   private void startBroker() throws Exception {

@@ -30,13 +30,15 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
  * Serializes all events and snapshots except messages, which use {@link
  * io.herald.persistence.partition.SegmentState.MessagesAppended.Serializer}. The encoding is
  * derived from the record declaration ({@link RecordCodecs}). The manifest is the record's simple
- * name, followed from format 5 on by the {@link DataFormat} in use: {@code TopicPaused@5}.
+ * name, followed by the {@link DataFormat} in use: {@code TopicPaused@9}. Format 4 has only the
+ * name.
  *
  * <p>Every release must be able to read data written by earlier releases. The only change allowed
  * to a released record is therefore to append components, in a new format. They must stay empty
@@ -81,20 +83,19 @@ public final class RecordSerializer extends SerializerWithStringManifest {
   }
 
   private static void add(Class<?> type, Codec<Object> codec, Map<Class<?>, Codec<?>> unversioned) {
-    BY_TYPE.put(type, codec);
-    for (DataFormat format : DataFormat.values()) {
-      Codec<?> reader = format == DataFormat.V4 ? unversioned.getOrDefault(type, codec) : codec;
-      if (BY_MANIFEST.put(manifest(type, format), reader) != null) {
-        throw new AssertionError("two stored types are called " + type.getSimpleName());
-      }
+    if (BY_MANIFEST.containsKey(type.getSimpleName())) {
+      throw new AssertionError("two stored types are called " + type.getSimpleName());
     }
+    BY_TYPE.put(type, codec);
+    manifests(type).forEach(manifest -> BY_MANIFEST.put(manifest, codec));
+    BY_MANIFEST.put(type.getSimpleName(), unversioned.getOrDefault(type, codec));
   }
 
   private final Supplier<DataFormat> format;
 
-  /** Writes the oldest format, which any store may contain. */
+  /** Writes {@link DataFormat#OLDEST_WRITTEN}. */
   public RecordSerializer() {
-    this(() -> DataFormat.OLDEST);
+    this(() -> DataFormat.OLDEST_WRITTEN);
   }
 
   /** Called by Akka. Writes the node's {@link FormatInUse}. */
@@ -106,15 +107,13 @@ public final class RecordSerializer extends SerializerWithStringManifest {
     this.format = format;
   }
 
-  /** The manifests of a stored type in all formats. */
+  /** The manifests of a stored type in all formats. The numbers 5 to 8 are aliases of 9. */
   public static Set<String> manifests(Class<?> type) {
-    return Stream.of(DataFormat.values())
-        .map(format -> manifest(type, format))
-        .collect(Collectors.toUnmodifiableSet());
-  }
-
-  private static String manifest(Class<?> type, DataFormat format) {
-    return type.getSimpleName() + (format == DataFormat.V4 ? "" : "@" + format.number());
+    String name = type.getSimpleName();
+    Stream<String> numbered =
+        IntStream.rangeClosed(DataFormat.V4.number() + 1, DataFormat.NEWEST.number())
+            .mapToObj(number -> name + "@" + number);
+    return Stream.concat(Stream.of(name), numbered).collect(Collectors.toUnmodifiableSet());
   }
 
   @Override
@@ -125,7 +124,7 @@ public final class RecordSerializer extends SerializerWithStringManifest {
   @Override
   public String manifest(Object object) {
     codecOf(object);
-    return manifest(object.getClass(), format.get());
+    return object.getClass().getSimpleName() + "@" + format.get().number();
   }
 
   private static Codec<Object> codecOf(Object object) {

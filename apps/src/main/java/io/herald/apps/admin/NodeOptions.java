@@ -140,16 +140,7 @@ public final class NodeOptions extends HttpOptions {
               ? "has no unfinished messages"
               : "has messages only in its channels; add --channels to empty them";
     }
-    try { // release 1.0 would empty the channels too, but it rejects this parameter
-      report(out, topic, change(topic.to("empty").with("dry_run", false)), "emptied", state);
-    } catch (NodeException rejection) {
-      throw rejection.getMessage().contains("dry_run: unknown")
-          ? new NodeException(
-              "Herald 1.0 can empty a topic only together with its channels; upgrade the nodes,"
-                  + " or add --channels",
-              rejection)
-          : rejection;
-    }
+    report(out, topic, change(topic.to("empty")), "emptied", state);
   }
 
   /**

@@ -39,9 +39,6 @@ final class CanceledReminders {
 
   /** Reads a partition's markers that are new since the last call. */
   void refresh(int partition) throws NodeException {
-    if (!target.listsCancellations()) {
-      return;
-    }
     Markers page = lastPages.getOrDefault(partition, START);
     do {
       page = target.markers(topic, partition, page.nextSegment(), page.nextEvent());

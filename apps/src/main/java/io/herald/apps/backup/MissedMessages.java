@@ -102,7 +102,7 @@ record MissedMessages(
       }
       if (!batch.isEmpty()) { // otherwise, they are canceled, or retention has just deleted one
         String label = MergeProgress.missedLabel(partition, last, channel);
-        var all = new ImportBatch(batch, Layout.FULL, target.keepsOrigins());
+        var all = new ImportBatch(batch, Layout.FULL, true);
         target.append(topic, Optional.of(channel), partition, Optional.of(label), all);
       }
       copies += batch.size();

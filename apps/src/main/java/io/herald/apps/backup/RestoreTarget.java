@@ -105,8 +105,6 @@ final class RestoreTarget {
   private final NodeClient client;
   private final PrintStream err;
   private final String siteId;
-  private final boolean keepsOrigins;
-  private final boolean listsCancellations;
   private final String runId = UUID.randomUUID().toString();
   private final Retries retries;
   private long batches;
@@ -122,24 +120,11 @@ final class RestoreTarget {
             err::println,
             System::nanoTime,
             LockSupport::parkNanos);
-    StoreInfo store = readStore();
-    this.siteId = store.siteId();
-    this.keepsOrigins = store.keepsOrigins();
-    this.listsCancellations = store.listsCancellations();
+    this.siteId = readStore().siteId();
   }
 
   private StoreInfo readStore() throws NodeException {
     return client.read(client.get(RequestTarget.of("/import/store")), StoreInfo.class);
-  }
-
-  /** Whether restored messages can keep their attempts and publish times. */
-  boolean keepsOrigins() {
-    return keepsOrigins;
-  }
-
-  /** False while some node is of a release that cannot cancel by key. */
-  boolean listsCancellations() {
-    return listsCancellations;
   }
 
   Markers markers(TopicName topic, int partition, long segment, long event) throws NodeException {

@@ -131,9 +131,6 @@ final class TopicRestore {
         inspect(found.get());
       }
       requireRoom(target.store());
-      if (!target.keepsOrigins()) {
-        err.println("warning: until all nodes are upgraded, attempts and ages start again");
-      }
       try {
         restore(found);
       } catch (NodeException failure) {
@@ -175,9 +172,7 @@ final class TopicRestore {
   /** Finds out what a merge must not store again, and rejects one that could do harm. */
   private void inspect(Existing found) throws NodeException {
     Status status = target.status(name);
-    if (status.incarnation() == 0) {
-      throw new NodeException("--merge needs a newer release on all nodes");
-    } else if (status.incarnation() == topic.state().incarnation()) {
+    if (status.incarnation() == topic.state().incarnation()) {
       throw new NodeException(
           ("topic %s has not been deleted since this point, so a merge would duplicate its"
                   + " messages. Choose a time before the deletion with --at, or an older backup")
@@ -511,9 +506,7 @@ final class TopicRestore {
         isPartlyRestored = true; // also if the outcome is unknown
         label = Optional.of(thisRun().label(partition, position)).filter(any -> !areDeadLetters);
       }
-      var all =
-          new ImportBatch(
-              batch, areDeadLetters ? Layout.DEAD_LETTERS : Layout.FULL, target.keepsOrigins());
+      var all = new ImportBatch(batch, areDeadLetters ? Layout.DEAD_LETTERS : Layout.FULL, true);
       target.append(to, areDeadLetters ? Optional.empty() : channel, partition, label, all);
       if (to.equals(name)) {
         restoredMessages += batch.size();

@@ -83,8 +83,8 @@ class ClusterTextTest {
   void theStatusSaysWhetherARollbackIsPossible() {
     ClusterResponse cluster = cluster("abc", List.of(), group(1, "abc"));
 
-    assertThat(text(cluster.withFormat(Optional.of(new Format(4, 4, 5, "1.0", List.of("c:1"))))))
-        .contains("Data format 4 is on. A rollback to 1.0 is possible until format 5 turns on.")
+    assertThat(text(cluster.withFormat(Optional.of(new Format(9, 9, 10, "1.1", List.of("c:1"))))))
+        .contains("Data format 9 is on. A rollback to 1.1 is possible until format 10 turns on.")
         .contains("waits until these nodes are upgraded and reachable: c.");
     for (int inUse : List.of(4, 5)) {
       assertThat(text(cluster.withFormat(Optional.of(new Format(inUse, 5, 5, "1.1", List.of())))))

@@ -80,11 +80,6 @@ public record FramedMessages(
         || (!metadata.publisher().isEmpty() && topic.isLowPriority(metadata.headers(), count));
   }
 
-  /** Whether a partition needs data format 8 to store these messages. */
-  public boolean needsFormat8() {
-    return !metadata.marks().isEmpty() || deferrals.hasAbsoluteDelay();
-  }
-
   /** What these messages would consume of their topic's publish limit. */
   public Demand demand() {
     return new Demand(metadata.publisherName(), count, bodyBytes, metadata.headers(), this::sizes);

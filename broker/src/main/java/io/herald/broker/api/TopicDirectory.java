@@ -33,7 +33,7 @@ public final class TopicDirectory {
   private volatile ActorRef<TopicsProtocol.Command> opener;
   private volatile Function<TopicOrPartition, Optional<String>> unavailable =
       key -> Optional.empty();
-  private volatile Supplier<DataFormat> format = () -> DataFormat.OLDEST;
+  private volatile Supplier<DataFormat> format = () -> DataFormat.OLDEST_WRITTEN;
   private volatile boolean isDraining;
   private volatile String rejection; // null while clients may publish
 

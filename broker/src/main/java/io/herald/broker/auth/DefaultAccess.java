@@ -6,14 +6,11 @@ import io.herald.config.Settings;
 import io.herald.config.TlsSettings.Required;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -33,23 +30,12 @@ public final class DefaultAccess {
   private final boolean isOpen;
   private final Optional<AdminToken> token;
   private final Optional<TcpPort> tcp;
-  private volatile Members members = new Members(Stream::empty, Stream::empty);
-  private volatile Set<InetAddress> addressesOfOlderMembers = Set.of();
+  private volatile Supplier<Stream<String>> memberTokenHashes = Stream::empty;
 
   /** Replaces the admin token on a node with {@code --auth}, whose peers may not have it yet. */
   private final String voucher = BearerToken.random();
 
   private final Optional<String> challenge;
-
-  /**
-   * The other members of the cluster.
-   *
-   * @param tokenHashes their {@link #tokenHash}es
-   * @param olderHosts the hosts of the running members that have none, because they run release
-   *     1.0. Until they are upgraded, only their address identifies the requests that they forward
-   */
-  public record Members(
-      Supplier<Stream<String>> tokenHashes, Supplier<Stream<String>> olderHosts) {}
 
   /**
    * What the TCP port asks of a consumer.
@@ -94,9 +80,9 @@ public final class DefaultAccess {
     return new DefaultAccess(settings.auth().adminOpen(), Optional.empty(), Optional.empty());
   }
 
-  /** Also accepts the admin tokens of the cluster's members. */
-  public void trust(Members others) {
-    members = others;
+  /** Also accepts the admin tokens of the cluster's members, given their {@link #tokenHash}es. */
+  public void trust(Supplier<Stream<String>> tokenHashes) {
+    memberTokenHashes = tokenHashes;
   }
 
   /** The token with which this node vouches for the requests that it forwards. */
@@ -113,33 +99,16 @@ public final class DefaultAccess {
     return token.map(AdminToken::file);
   }
 
-  /** Reads the token and resolves the members' hosts again. Blocks. */
+  /** Reads the token again. Blocks. */
   public void reload() {
-    if (token.isPresent()) {
-      token.get().reload();
-      addressesOfOlderMembers =
-          members.olderHosts.get().flatMap(DefaultAccess::addresses).collect(Collectors.toSet());
-    }
-  }
-
-  private static Stream<InetAddress> addresses(String host) {
-    try {
-      return Stream.of(InetAddress.getAllByName(host));
-    } catch (UnknownHostException gone) {
-      return Stream.empty();
-    }
-  }
-
-  private boolean isOlderMember(String ip) {
-    Set<InetAddress> older = addressesOfOlderMembers;
-    return !older.isEmpty() && !ip.isEmpty() && addresses(ip).anyMatch(older::contains);
+    token.ifPresent(AdminToken::reload);
   }
 
   /** Comparing hashes is safe from timing attacks, because a client cannot choose one. */
   public boolean isAdminToken(String presented) {
     return !presented.isEmpty()
         && token.isPresent()
-        && Stream.concat(Stream.of(tokenHash()), members.tokenHashes.get())
+        && Stream.concat(Stream.of(tokenHash()), memberTokenHashes.get())
             .anyMatch(BearerToken.hashText(presented)::equals);
   }
 
@@ -181,8 +150,7 @@ public final class DefaultAccess {
       boolean isRelayed,
       InetAddress reached,
       Optional<Caller> granted) {
-    boolean isKnown = isTrustedPeer || isOlderMember(client.remoteIp());
-    if (isOpen || (isKnown && !isRelayed) || isAdminToken(client.token())) {
+    if (isOpen || (isTrustedPeer && !isRelayed) || isAdminToken(client.token())) {
       return Caller.ANONYMOUS;
     } else if (tcp.filter(port -> port.isReachedBy(client, reached)).isEmpty()) {
       return Caller.GUEST;

@@ -9,10 +9,8 @@ import io.herald.broker.delivery.RateBudget.Tokens;
 import io.herald.broker.delivery.RateLoan;
 import io.herald.broker.request.BorrowRate;
 import io.herald.broker.request.PartitionResults;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.common.format.DataFormat;
 import io.herald.config.ChannelSettings;
 import java.util.concurrent.CompletionStage;
 
@@ -23,7 +21,6 @@ import java.util.concurrent.CompletionStage;
 final class ChannelRate {
   private final ChannelContext context;
   private final ChannelLedger ledger;
-  private final FormatInUse format;
   private final RateBudget budget = new RateBudget();
   private RateLoan loan; // null unless partitions share a limit
   private double messagesPerSecond;
@@ -33,7 +30,6 @@ final class ChannelRate {
   ChannelRate(ChannelContext context, ChannelLedger ledger) {
     this.context = context;
     this.ledger = ledger;
-    this.format = FormatInUse.of(context.actor().getSystem());
     budget.emptyAt(ledger.counters().pacedMillis());
   }
 
@@ -51,9 +47,8 @@ final class ChannelRate {
     loan = isShared ? new RateLoan(messagesPerSecond, (double) bytesPerSecond, partitions) : null;
   }
 
-  /** Before data format 8, a node may be unable to lend, so each partition has the whole limit. */
   boolean isBorrowing() {
-    return loan != null && format.get().isAtLeast(DataFormat.V8);
+    return loan != null;
   }
 
   Allowance allowance() {

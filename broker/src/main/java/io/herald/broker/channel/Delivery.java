@@ -24,11 +24,9 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.Obstacle;
 import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.common.format.DataFormat;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
@@ -93,7 +91,6 @@ final class Delivery {
   private final ExpiryClock expiry = new ExpiryClock();
   private final ConsumerFilters filters = new ConsumerFilters();
   private final WorkSlice work;
-  private final FormatInUse format;
 
   private long filtersApplied;
   private long filteredSinceMillis;
@@ -135,7 +132,6 @@ final class Delivery {
     this.reportedDead = ledger.deadLetteredCount();
     this.reportedExpired = ledger.expiredCount();
     this.work = context.work();
-    this.format = FormatInUse.of(context.actor().getSystem());
     ledger.yieldWhen(work::isOver);
     this.restores = context.spec().restores();
     this.replayedTo = replayedTo;
@@ -438,7 +434,6 @@ final class Delivery {
     if (now >= finishUnwantedFromMillis()) {
       applyFilters(true);
     }
-    ledger.storeOutcomes(format.get().isAtLeast(DataFormat.V8));
     memory.limit();
     batches.skipUndeliverable();
     if (ledger.limitConsumers(now)) {

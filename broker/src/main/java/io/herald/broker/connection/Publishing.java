@@ -25,7 +25,6 @@ import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.SendWindow;
-import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Publish;
@@ -151,23 +150,19 @@ final class Publishing {
   /** Handles PUB, MPUB or DPUB. The body stays in the input until {@link #send}. */
   void accept(Publish command) {
     PublishOptions options = command.options();
-    if ((options.atMillis() == 0 && !options.hasMarker()) || acceptsReminder(command)) {
+    if (options.atMillis() == 0 || acceptsDueTime(command)) {
       accept(command, false);
     }
   }
 
-  /** Rejects a due time or a marker that cannot be stored now. */
-  private boolean acceptsReminder(Publish command) {
+  /** Rejects a due time that is out of range. */
+  private boolean acceptsDueTime(Publish command) {
     Optional<String> problem = command.options().atProblem(NodeClock.millis(), deferMillisMax);
-    if (problem.isEmpty() && directory.has(DataFormat.V8)) {
+    if (problem.isEmpty()) {
       return true;
     }
     send(); // send earlier publishes first, or this rejection would fail them too
-    if (problem.isPresent()) {
-      reject(command, ErrorCode.E_BAD_OPTION, Reason.INVALID, "at: " + problem.get());
-    } else {
-      reject(command, Reason.UNAVAILABLE, BrokerException.needs(DataFormat.V8).getMessage());
-    }
+    reject(command, ErrorCode.E_BAD_OPTION, Reason.INVALID, "at: " + problem.get());
     return false;
   }
 

@@ -932,14 +932,6 @@ public final class ChannelLedger {
     }
   }
 
-  /**
-   * Adds outcomes and the reasons of blocked messages to flushes once data format 8 is on. A cursor
-   * that has them keeps them, even while a restored cluster has yet to agree on its format.
-   */
-  public void storeOutcomes(boolean isFormatOn) {
-    changes.storesOutcomes |= isFormatOn;
-  }
-
   public boolean hasChanges() {
     return changes.isPresent();
   }

@@ -39,7 +39,6 @@ final class CursorChanges {
   private long begunNumber; // see CursorAdvanced.number
   private long confirmedNumber;
   private boolean isDirty;
-  boolean storesOutcomes; // and the reasons of blocked messages
   private boolean isRequired; // whether to flush even if no message has changed
   private long droppedCount;
   private long flushedDroppedCount;
@@ -54,7 +53,6 @@ final class CursorChanges {
     expired = new RetiredOffsets(recovered.retired().expired());
     skipped = new RetiredOffsets(recovered.retired().skipped());
     outcomes = new Outcomes(recovered);
-    storesOutcomes = recovered.outcomes().version() > 0;
     begunNumber = recovered.flushNumber();
     confirmedNumber = begunNumber;
     flushedFloor = recovered.ackFloor();
@@ -160,7 +158,7 @@ final class CursorChanges {
     PendingMessages pending = changed.drain();
     boolean isComplete = changed.isEmpty();
     inProgress = isComplete ? drain(pending, counters) : partialFlush(pending, counters);
-    if (inProgress != null && storesOutcomes) {
+    if (inProgress != null) {
       inProgress =
           inProgress.explained(
               isComplete ? outcomes.drain(hasRetired(inProgress)) : StoredOutcomes.Changes.NONE,
@@ -245,7 +243,7 @@ final class CursorChanges {
     expired.restartedAt(offset);
     skipped.restartedAt(offset);
     outcomes.removeFrom(offset);
-    isRequired |= storesOutcomes && !seek.isRewind();
+    isRequired |= !seek.isRewind();
     flushedFloor = seek.isRewind() ? Math.min(flushedFloor, offset) : offset;
     flushedReadTo = seek.isRewind() ? Math.min(flushedReadTo, offset) : offset;
     isDirty =
@@ -272,7 +270,7 @@ final class CursorChanges {
       return;
     }
     isDirty = true;
-    isRequired |= storesOutcomes;
+    isRequired = true;
     outcomes.failed(inProgress.outcomes());
     OffsetRanges ranges = inProgress.finished();
     for (int i = 0; i < ranges.rangeCount(); i++) {

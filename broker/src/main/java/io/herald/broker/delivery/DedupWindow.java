@@ -1,7 +1,6 @@
 package io.herald.broker.delivery;
 
 import io.herald.protocol.message.DedupKey;
-import java.util.function.BooleanSupplier;
 import java.util.function.IntSupplier;
 import java.util.function.LongPredicate;
 import java.util.function.LongSupplier;
@@ -24,32 +23,25 @@ public final class DedupWindow {
   private final LongSupplier configuredMillis;
   private final IntSupplier automaticMax; // at least 1
   private final LongPredicate mayExpire;
-  private final BooleanSupplier canStoreAll;
   private final DedupTable chosen;
   private final DedupTable automatic;
   private long movedTo;
 
   /** {@code mayExpire} prevents keys from expiring after a recent clock jump. */
   public DedupWindow(long windowMillis, int automaticMax, LongPredicate mayExpire) {
-    this(() -> windowMillis, () -> automaticMax, mayExpire, () -> true, 0x9E3779B97F4A7C15L);
+    this(() -> windowMillis, () -> automaticMax, mayExpire, 0x9E3779B97F4A7C15L);
   }
 
-  /**
-   * While {@code canStoreAll} is false, because the data format in use has no key blocks, all keys
-   * are treated as automatic.
-   */
   public DedupWindow(
       LongSupplier windowMillis,
       IntSupplier automaticMax,
       LongPredicate mayExpire,
-      BooleanSupplier canStoreAll,
       long randomSeed) {
     chosen = new DedupTable(randomSeed);
     automatic = new DedupTable(randomSeed);
     this.configuredMillis = windowMillis;
     this.automaticMax = automaticMax;
     this.mayExpire = mayExpire;
-    this.canStoreAll = canStoreAll;
   }
 
   /** Whether clients' publishes are deduplicated. Redriven dead letters always are. */
@@ -65,14 +57,6 @@ public final class DedupWindow {
 
   public int automaticMax() {
     return automaticMax.getAsInt();
-  }
-
-  public boolean canStoreAll() {
-    return canStoreAll.getAsBoolean();
-  }
-
-  public boolean mayEvict(DedupKey key) {
-    return key.isAutomatic() || !canStoreAll();
   }
 
   /** The keys that last for the whole window. */
@@ -94,7 +78,7 @@ public final class DedupWindow {
 
   /** Adds a key whose first message has been stored, unless a later one of its kind is known. */
   public void add(DedupKey key, long offset, long millis) {
-    DedupTable table = mayEvict(key) ? automatic : chosen;
+    DedupTable table = key.isAutomatic() ? automatic : chosen;
     if (offset >= table.endOffset()) {
       table.add(key, offset, millis);
       automatic.keepNewest(automaticMax());

@@ -41,8 +41,7 @@ import java.util.Optional;
  *   └─────────────────────┴─────────────────────────┴────────────┴────────────┘
  * </pre>
  *
- * @param hasOrigins whether every message's origin is sent, which needs data format 7 and a layout
- *     other than plain
+ * @param hasOrigins whether every message's origin is sent, which needs a layout other than plain
  */
 public record ImportBatch(List<Message> messages, Layout layout, boolean hasOrigins) {
   /** A batch ends with the first message at which its {@link Message#storedBytes} reach this. */

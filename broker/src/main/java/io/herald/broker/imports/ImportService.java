@@ -19,7 +19,6 @@ import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
@@ -35,7 +34,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 
@@ -91,8 +89,8 @@ public final class ImportService {
    * The store's identity and capacity.
    *
    * @param maxMsgSize the largest body that it accepts, in bytes
-   * @param keepsOrigins whether it accepts a batch with origins
-   * @param listsCancellations whether it can list its cancellations by key
+   * @param keepsOrigins always true; the commands of release 1.1 read it
+   * @param listsCancellations likewise
    */
   public record StoreInfo(
       String siteId,
@@ -129,10 +127,8 @@ public final class ImportService {
   private final Broker broker;
   private final Store store;
   private final long maxMsgSize;
-  private final Supplier<DataFormat> format;
 
-  public ImportService(Broker broker, Store store, long maxMsgSize, Supplier<DataFormat> format) {
-    this.format = format;
+  public ImportService(Broker broker, Store store, long maxMsgSize) {
     this.broker = broker;
     this.store = store;
     this.maxMsgSize = maxMsgSize;
@@ -149,21 +145,10 @@ public final class ImportService {
             .siteId()
             .orElseThrow(
                 () -> new BrokerException(Reason.NOT_AVAILABLE, "this node is still starting"));
-    return new StoreInfo(siteId, maxMsgSize, store.disks(), keepsOrigins(), listsCancellations());
-  }
-
-  private boolean keepsOrigins() {
-    return format.get().isAtLeast(DataFormat.V7);
-  }
-
-  private boolean listsCancellations() {
-    return format.get().isAtLeast(DataFormat.V9);
+    return new StoreInfo(siteId, maxMsgSize, store.disks(), true, true);
   }
 
   public CompletionStage<Markers> markers(TopicName topic, ReadMarkers page) {
-    if (!listsCancellations()) {
-      throw BrokerException.needs(DataFormat.V9);
-    }
     return broker.ask(topic, page).thenApply(all -> all.as(Markers.class).get(page.partition()));
   }
 
@@ -266,10 +251,6 @@ public final class ImportService {
    */
   private CompletionStage<Published> append(
       Target target, int partition, DedupKey key, PublishMetadata publisher, ImportBatch batch) {
-    if (batch.hasOrigins() && !keepsOrigins()) {
-      throw new BrokerException(
-          Reason.NOT_AVAILABLE, "origins cannot be stored until all nodes are upgraded");
-    }
     boolean areDeadLetters = batch.layout() == ImportBatch.Layout.DEAD_LETTERS;
     if (areDeadLetters) {
       requireDiskSpace(batch);

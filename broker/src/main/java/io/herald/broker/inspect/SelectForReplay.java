@@ -9,7 +9,6 @@ import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ReplyTarget;
 import io.herald.broker.request.Retryable;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.util.ArrayList;
@@ -66,11 +65,6 @@ public record SelectForReplay(ChannelName channel, SearchMessages search, int ma
   @Override
   public int partition() {
     return search.partition();
-  }
-
-  @Override
-  public DataFormat format() {
-    return DataFormat.V8;
   }
 
   @Override

@@ -136,8 +136,8 @@ final class KeptBacklog {
 
   /** The events that store the current state. The caller must write them until it succeeds. */
   List<ManifestEvent> events() {
-    isInManifest |= isActive() && log.hasFormat6();
-    hasChanged &= isActive() && !isInManifest; // it is stored once the format is on
+    isInManifest |= isActive();
+    hasChanged = false;
     return isInManifest ? List.of(new ManifestEvent.BacklogChanged(waiting)) : List.of();
   }
 

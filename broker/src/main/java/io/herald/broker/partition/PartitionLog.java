@@ -24,10 +24,8 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.TopicOrPartition;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.common.retry.Backoff;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
@@ -102,7 +100,6 @@ final class PartitionLog {
   final SegmentAuditor auditor = new SegmentAuditor(this);
   private volatile ManifestState latest; // the manifest, for readers on other threads
   private final DiskReserve reserve;
-  private final FormatInUse format;
   private final EventWriter writer; // null if the store has none
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
@@ -172,7 +169,6 @@ final class PartitionLog {
     this.isShared = !isEphemeral && shared.store().store().isShared();
     long messagesMax = isEphemeral ? shared.broker().memQueueSize() : Long.MAX_VALUE;
     this.reserve = shared.reserve();
-    this.format = FormatInUse.of(context.getSystem());
     this.writer = isEphemeral ? null : shared.eventWriter().orElse(null);
     this.mayHaveStaleTombstone = writer != null && topic.isLive() && hasSiblings(topic);
     this.isOpenSegmentOurs = writer != null;
@@ -429,17 +425,6 @@ final class PartitionLog {
   /** Notes that the recovery cannot continue until the store can be read again. */
   void keysUnreadable() {
     isUnreadable = true;
-  }
-
-  /** Whether the manifest may contain what data format 6 has added. */
-  boolean hasFormat6() {
-    // A node that has just joined may not know the cluster's format yet.
-    return format.get().isAtLeast(DataFormat.V6)
-        || (latest != null && (latest.keyBlocks().next() > 0 || latest.waiting().isActive()));
-  }
-
-  boolean hasFormat(DataFormat needed) {
-    return format.get().isAtLeast(needed);
   }
 
   boolean isOpenSegmentMissing() {
@@ -795,7 +780,7 @@ final class PartitionLog {
     }
     SegmentState after = segmentState.apply(event, ++lastSequenceNr);
     CompletableFuture<Done> stored =
-        !isUncompressed && event.isCompressible() && hasFormat(DataFormat.V9)
+        !isUncompressed && event.isCompressible()
             ? writer.writeCompressed(segmentId, lastSequenceNr, event)
             : writer.write(segmentId, lastSequenceNr, event);
     if (stored.isDone() && !stored.isCompletedExceptionally()) {
@@ -1077,7 +1062,7 @@ final class PartitionLog {
     }
     List<String> listed = new ArrayList<>(cursors);
     listed.addAll(marks.blocks.persistenceIds());
-    listed.addAll(hasFormat6() ? keys.persistenceIds() : List.of());
+    listed.addAll(keys.persistenceIds());
     new PartitionPurge(this, writer, replyTo).start(listed, hasSiblings(topic));
   }
 

@@ -46,7 +46,6 @@ final class StoredKeys {
   private long earliestMillis = Long.MAX_VALUE; // startup time, or earlier if the clock went back
   private int tasks;
   private boolean isBehind; // new keys wait for a block, and no more would fit in the manifest
-  private boolean hasMixedKinds; // the window has publishers' own keys among the automatic ones
   private boolean isStopped;
 
   StoredKeys(PartitionLog log, DedupWindow window) {
@@ -145,7 +144,6 @@ final class StoredKeys {
 
   /** Adds the keys of the manifest and of the open segment, which has just been recovered. */
   void recovered() {
-    hasMixedKinds = !window.canStoreAll();
     add(forManifest());
     count();
   }
@@ -169,10 +167,7 @@ final class StoredKeys {
 
   /** Why a publish with this key cannot be stored now, or null. */
   String rejection(DedupKey key) {
-    if (hasMixedKinds && window.canStoreAll() && !log.isDown()) {
-      recovered(); // the format has turned on, so the keys from before must no longer be evicted
-    }
-    if (window.mayEvict(key) || !window.isOn()) {
+    if (key.isAutomatic() || !window.isOn()) {
       return null;
     } else if (isBehind) {
       return "the store is behind with the deduplication keys of topic %s,"
@@ -222,13 +217,13 @@ final class StoredKeys {
             .where(
                 (offset, millis, key) ->
                     millis >= fromMillis
-                        && offset >= (window.mayEvict(key) ? evictedTo : blocks.endOffset()));
-    KeyLog automatic = all.where((offset, millis, key) -> window.mayEvict(key));
+                        && offset >= (key.isAutomatic() ? evictedTo : blocks.endOffset()));
+    KeyLog automatic = all.where((offset, millis, key) -> key.isAutomatic());
     // Another node may have raised the limit beyond what this node can store.
     int room = Math.max(0, keysPerWrite() - (all.size() - automatic.size()));
     KeyLog kept = automatic.newest(Math.min(window.automaticMax(), room));
     long keptFrom = kept.size() == 0 ? Long.MAX_VALUE : kept.offset(0);
-    return all.where((offset, millis, key) -> offset >= keptFrom || !window.mayEvict(key));
+    return all.where((offset, millis, key) -> offset >= keptFrom || !key.isAutomatic());
   }
 
   private int keysPerWrite() {
@@ -238,7 +233,7 @@ final class StoredKeys {
   /** Call this after keys have been added to the window. Moves older ones on, if there are many. */
   void added() {
     count();
-    if (log.id.topic().isEphemeral() || !window.canStoreAll() || isStopped) {
+    if (log.id.topic().isEphemeral() || isStopped) {
       return;
     }
     int waiting = outsideBlocks();
@@ -255,7 +250,7 @@ final class StoredKeys {
       return;
     }
     if (waiting >= Math.min(most, Math.max(BLOCK_KEYS_MIN, window.size() / BLOCKS_PER_WINDOW))) {
-      writeBlock(forManifest().where((offset, millis, key) -> !window.mayEvict(key)).oldest(most));
+      writeBlock(forManifest().where((offset, millis, key) -> !key.isAutomatic()).oldest(most));
     } else if (evicted >= Math.min(most, Math.max(BLOCK_KEYS_MIN, automatic))) {
       moveToManifest(blocks());
     }

@@ -1,10 +1,8 @@
 package io.herald.broker.partition;
 
 import io.herald.broker.delivery.CanceledKeys;
-import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
@@ -95,9 +93,7 @@ final class StoredMarks {
 
   /** Why these marks cannot be stored now, or null. */
   String rejection(Marks marks) {
-    if (!log.hasFormat(DataFormat.V8)) {
-      return BrokerException.needs(DataFormat.V8).getMessage();
-    } else if (marks.markers().isEmpty() || log.manifest() == null) {
+    if (marks.markers().isEmpty() || log.manifest() == null) {
       return null;
     } else if (sealed().markerCount() > 2 * SEGMENT_MARKS_MAX) {
       return "the store is behind with the markers of topic %s, so nothing is stored; retry later"

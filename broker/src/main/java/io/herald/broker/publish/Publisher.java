@@ -24,7 +24,6 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.cluster.node.NodeActors;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.TopicName;
@@ -124,9 +123,6 @@ public final class Publisher {
       FramedMessages messages,
       Waiting waiting,
       Cancellation cancellation) {
-    if (messages.needsFormat8() && !directory.has(DataFormat.V8)) {
-      return CompletableFuture.failedFuture(BrokerException.needs(DataFormat.V8));
-    }
     PublishAdmission admission = new PublishAdmission(traffic, directory, messages.metadata());
     if (admission.publisher().isEmpty() || messages.count() == 0) {
       return send(topic, key, partition, messages, cancellation);

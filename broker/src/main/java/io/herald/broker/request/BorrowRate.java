@@ -6,7 +6,7 @@ import io.herald.protocol.name.ChannelName;
 
 /**
  * One partition's request for a part of its channel's rate limits, which partition 0 keeps. The
- * reply is {@link Lent}. Needs data format 8.
+ * reply is {@link Lent}.
  */
 public record BorrowRate(ChannelName channel, int borrower, RateLoan.Request request)
     implements ChannelRequest {

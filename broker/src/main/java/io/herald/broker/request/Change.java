@@ -83,7 +83,7 @@ public interface Change extends TopicRequest {
     }
   }
 
-  /** Drops only the messages that no channel has received, as nsqd does. Needs data format 6. */
+  /** Drops only the messages that no channel has received, as nsqd does. */
   record DropHeld() implements PartitionRequest, Change {
     @Override
     public List<TopicEvent> events(TopicState topic) {
@@ -175,7 +175,7 @@ public interface Change extends TopicRequest {
 
     @Override
     public DataFormat format() {
-      return kind == Settlement.POSTPONE ? DataFormat.V10 : DataFormat.OLDEST;
+      return kind == Settlement.POSTPONE ? DataFormat.V10 : DataFormat.OLDEST_WRITTEN;
     }
 
     @Override

@@ -51,7 +51,7 @@ public record FailMessages(
 
   @Override
   public DataFormat format() {
-    return isPostponed ? DataFormat.V10 : DataFormat.OLDEST;
+    return isPostponed ? DataFormat.V10 : DataFormat.OLDEST_WRITTEN;
   }
 
   @Override

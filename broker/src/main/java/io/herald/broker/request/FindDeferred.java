@@ -1,18 +1,11 @@
 package io.herald.broker.request;
 
-import io.herald.common.format.DataFormat;
-
 /** Asks whether messages that were published as deferred may be unfinished. */
 public record FindDeferred() implements PartitionRequest, Retryable {
   public record DeferredFound(boolean isAny) implements PartitionResult {
     public static boolean isInAny(PartitionResults all) {
       return all.as(DeferredFound.class).values().stream().anyMatch(DeferredFound::isAny);
     }
-  }
-
-  @Override
-  public DataFormat format() {
-    return DataFormat.V8;
   }
 
   /** Waits for the channels, because all messages count as unfinished until they have loaded. */

@@ -349,7 +349,7 @@ public interface Reconfiguration extends Change, Retryable {
    *
    * @param remapsKeys whether keys are spread over all partitions even if that can reorder them
    * @param hasDeferred whether keys must stay in their partitions, so that they can still cancel
-   *     their deferred messages. Since data format 8
+   *     their deferred messages. Since data format 9
    */
   record ExpandTopic(int partitions, boolean remapsKeys, boolean hasDeferred)
       implements Reconfiguration {

@@ -4,7 +4,6 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.schedule.ScheduleLimits;
 import io.herald.broker.schedule.ScheduleSpec;
 import io.herald.broker.schedule.ScheduleStatus;
-import io.herald.common.format.DataFormat;
 import io.herald.persistence.topic.Schedule;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
@@ -14,10 +13,6 @@ import java.util.TreeMap;
 
 /** A request about the schedules of a topic. */
 public interface ScheduleRequest extends TopicRequest {
-  @Override
-  default DataFormat format() {
-    return DataFormat.V8;
-  }
 
   /**
    * Creates or replaces schedules, and leaves the others unchanged.

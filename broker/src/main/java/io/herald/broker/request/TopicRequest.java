@@ -35,7 +35,7 @@ public interface TopicRequest extends NodeMessage {
 
   /** The data format that the cluster must use, so that every node knows the request. */
   default DataFormat format() {
-    return DataFormat.OLDEST;
+    return DataFormat.OLDEST_WRITTEN;
   }
 
   /** Whether the request restarts the timeout after which an idle topic is passivated. */

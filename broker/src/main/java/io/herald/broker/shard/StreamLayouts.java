@@ -52,8 +52,8 @@ final class StreamLayouts {
   private static final int TARGET_MASK = 3;
   private static final int HAS_MESSAGE_KEYS = 32;
   private static final int HAS_FORWARDER = 64;
-  private static final int HAS_ORIGINS = 128; // since data format 7
-  private static final int HAS_MARKS = 256; // since data format 8
+  private static final int HAS_ORIGINS = 128; // since data format 9
+  private static final int HAS_MARKS = 256; // since data format 9
   private static final int PARTS_MAX = 511;
 
   private static final List<AppendTarget> TARGETS =

@@ -9,11 +9,9 @@ import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -64,22 +62,6 @@ class AdminTokenTest {
     Files.createDirectory(file.getParent());
     token.reload();
     assertThat(Files.readString(file).strip()).isEqualTo(token.value());
-  }
-
-  @Test
-  void aMemberOfAnOlderReleaseIsKnownByItsAddressUntilItIsUpgraded() throws Exception {
-    List<String> flags = List.of("--data-path=" + directory);
-    var access = DefaultAccess.ofNode(SettingsLoader.load(flags, Map.of()).settings());
-    List<String> older = new ArrayList<>(List.of("192.0.2.9"));
-    access.trust(new DefaultAccess.Members(Stream::empty, older::stream));
-    var member = new Credentials("192.0.2.9", false, new byte[0], Optional.empty());
-
-    access.reload();
-    assertThat(access.overHttp(member, false, false, null, Optional.empty()).isGuest()).isFalse();
-    assertThat(access.overHttp(member, false, true, null, Optional.empty()).isGuest()).isTrue();
-    older.clear();
-    access.reload();
-    assertThat(access.overHttp(member, false, false, null, Optional.empty()).isGuest()).isTrue();
   }
 
   @ParameterizedTest

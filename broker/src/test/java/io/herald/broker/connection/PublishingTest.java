@@ -23,7 +23,6 @@ import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.MessageId;
@@ -438,13 +437,11 @@ class PublishingTest {
   @Test
   void aCancellationRecognizesAMissingTopicByTheReasonAndNotByTheText() {
     TopicName missing = new TopicName("missing");
-    client.directory.usesFormat(() -> DataFormat.NEWEST);
     client.send(pub("missing key=k cancel=true", ""));
     says(new OpenFailed(missing, BrokerException.Reason.TOPIC_NOT_FOUND, "it is gone"));
     assertThat(client.frames()).containsExactly("E_TOPIC_NOT_EXIST it is gone");
 
     connect();
-    client.directory.usesFormat(() -> DataFormat.NEWEST);
     client.send(pub("missing key=k cancel=true", ""));
     says(new OpenFailed(missing, BrokerException.Reason.NOT_STORED, "no such topic"));
     assertThat(client.frames()).containsExactly("E_PUB_FAILED no such topic");

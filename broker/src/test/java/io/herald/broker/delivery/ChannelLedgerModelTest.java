@@ -117,7 +117,6 @@ class ChannelLedgerModelTest {
     model.chosenFailures = offset -> ledger.view().failures(offset);
     model.chosenGroup =
         offset -> Losses.group(ledger.messages.losses(ledger.messages.find(offset)));
-    ledger.storeOutcomes(true);
     finishedByConsumers.removeIf(at -> at >= model.read || model.unfinished.containsKey(at));
     mayBeUnknown = mayBeUnknown.union(cursor.state().outcomes().unsure());
     flushing = null;

@@ -107,7 +107,6 @@ final class KeyedChannel {
     ledger = new ChannelLedger(limits, cursor.state(), random, order, policy);
     ledger.order().hashes(this::key);
     ledger.reminders().use(markers, this::partitionKey);
-    ledger.storeOutcomes(true);
     ledger.limitAttempts(attemptsMax);
     ledger.ttl(ttl);
     if (isSelective) {

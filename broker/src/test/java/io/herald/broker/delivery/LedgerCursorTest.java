@@ -6,6 +6,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.PendingMessages;
+import io.herald.persistence.cursor.StoredOutcomes;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import java.util.Random;
 import java.util.stream.LongStream;
@@ -19,7 +20,9 @@ class LedgerCursorTest extends LedgerFixture {
     offer(10);
     ledger.finish(1, 0);
     ledger.finish(1, 4);
-    assertThat(ledger.delta())
+    CursorAdvanced first = ledger.delta();
+    assertThat(first.outcomes().added().version()).isOne();
+    assertThat(first.explained(StoredOutcomes.Changes.NONE, first.reasons()))
         .isEqualTo(
             new CursorAdvanced(
                 1,

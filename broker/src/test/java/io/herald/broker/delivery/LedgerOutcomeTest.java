@@ -22,15 +22,15 @@ class LedgerOutcomeTest extends LedgerFixture {
   }
 
   @Test
-  void nothingIsStoredBeforeFormat8AndEarlierOutcomesStayUnknown() {
+  void outcomesFromBeforeFormat9StayUnknown() {
     consumer(1, 10);
     offer(2);
     ledger.finish(1, 0);
-    CursorState old = flushed(START);
+    CursorState old =
+        START.apply(ledger.delta().explained(StoredOutcomes.Changes.NONE, BlockedReasons.NONE));
     assertThat(old.outcomes()).isEqualTo(StoredOutcomes.NONE);
 
     ledger = ledgerFrom(old);
-    ledger.storeOutcomes(true);
     consumer(1, 10);
     offer(1);
     ledger.finish(1, 2);
@@ -43,15 +43,13 @@ class LedgerOutcomeTest extends LedgerFixture {
   }
 
   @Test
-  void aRestoredCursorKeepsItsOutcomesBeforeTheFormatIsOnAgain() {
-    ledger.storeOutcomes(true);
+  void aRestoredCursorKeepsItsOutcomes() {
     consumer(1, 10);
     offer(2);
     ledger.finish(1, 1);
     CursorState restored = flushed(START);
 
     ledger = ledgerFrom(restored);
-    ledger.storeOutcomes(false);
     ledger.skipUnread(1000); // the gap that a restore leaves
     ledger = ledgerFrom(flushed(restored));
     assertThat(outcome(1)).isEqualTo(Outcome.FINISHED);
@@ -79,7 +77,6 @@ class LedgerOutcomeTest extends LedgerFixture {
   @Test
   void theOldestOfTooManyRangesBecomeUnknown() {
     int count = 2 * StoredOutcomes.RANGES_MAX + 100;
-    ledger.storeOutcomes(true);
     consumer(1, count);
     ledger.filter(offset -> offset % 2 == 0 ? 0 : 1, true);
     offer(count);
@@ -99,7 +96,6 @@ class LedgerOutcomeTest extends LedgerFixture {
     Order blocking = new Order(OrderBy.KEY, true, true);
     ledger = new ChannelLedger(LIMITS, START, new Random(1), blocking);
     ledger.order().hashes(offset -> offset + 1);
-    ledger.storeOutcomes(true);
     ledger.limitAttempts(1);
     consumer(1, 10);
     offer(2);

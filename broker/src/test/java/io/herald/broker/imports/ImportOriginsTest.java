@@ -5,10 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.herald.broker.imports.ImportBatch.Layout;
 import io.herald.broker.imports.ImportBatch.Message;
-import io.herald.broker.imports.ImportService.Target;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.Origins.Origin;
-import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -18,16 +15,6 @@ class ImportOriginsTest {
   private static final ImportBatch BATCH =
       new ImportBatch(
           List.of(new Message(1, new byte[1], 0, "", "", Optional.of(ORIGIN))), Layout.FULL, true);
-
-  @Test
-  void originsAreRejectedUntilTheirFormatIsOn() {
-    var imports = new ImportService(null, () -> Optional.of("site"), 100, () -> DataFormat.V6);
-    var target = new Target(new TopicName("orders"), Optional.empty());
-
-    assertThat(imports.describe().keepsOrigins()).isFalse();
-    assertThatThrownBy(() -> imports.append(target, 0, "key", BATCH))
-        .hasMessageContaining("until all nodes are upgraded");
-  }
 
   @Test
   void anOriginIsDecodedUnlessItIsImpossible() {

@@ -6,8 +6,6 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.Change.DropHeld;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Discards;
-import io.herald.cluster.node.FormatInUse;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
@@ -34,7 +32,6 @@ class KeptBacklogTest {
   @BeforeEach
   void start(@TempDir Path directory) {
     world = PartitionWorld.embedded(directory, "orders", new Limits(60, 1 << 20, AGE, 0));
-    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V6);
     world.start(false);
   }
 

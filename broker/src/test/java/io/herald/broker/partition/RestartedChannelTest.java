@@ -16,9 +16,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.SeekResult;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.seek.SeekChannel;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.nio.file.Path;
@@ -39,7 +37,6 @@ class RestartedChannelTest {
   @BeforeEach
   void start(@TempDir Path directory) {
     world = PartitionWorld.embedded(directory, "t", new Limits(200, 1, Duration.ofDays(1), 0));
-    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V8);
     world.start(false, "mail");
   }
 

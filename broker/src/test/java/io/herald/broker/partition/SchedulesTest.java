@@ -18,9 +18,7 @@ import io.herald.broker.schedule.ScheduleSpec;
 import io.herald.broker.schedule.ScheduleStatus;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.membership.SiteState.Phase;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
@@ -56,7 +54,6 @@ class SchedulesTest {
     start = NodeClock.millis() / HOUR * HOUR;
     var limits = new Limits(segmentBytes, 1 << 20, Duration.ZERO, 0);
     world = PartitionWorld.embedded(directory, "reports", limits, "--store=" + store);
-    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V8);
     world.start(false, "c");
     set(Map.of("hourly", HOURLY));
   }

@@ -9,9 +9,7 @@ import io.herald.broker.delivery.DedupTable;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.stats.Count;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.common.format.DataFormat;
 import io.herald.persistence.partition.KeyBlocks;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -38,12 +36,11 @@ class StoredKeysTest {
   private final SimulatedClock clock = new SimulatedClock();
   private PartitionWorld world;
 
-  private void start(String store, DataFormat format) {
+  private void start(String store) {
     var limits = new Limits(60_000, 1 << 20, Duration.ZERO, 0);
     world =
         PartitionWorld.embedded(
             directory, "orders", limits, "--dedup-keys-max=50", "--store=" + store);
-    FormatInUse.of(world.kit.system()).turnOn(format);
     world.start(false, "c");
   }
 
@@ -87,7 +84,7 @@ class StoredKeysTest {
   @ParameterizedTest
   @ValueSource(strings = {"embedded", "cassandra"})
   void chosenKeysOutlastTheirMessagesAndCrashesUntilTheWindowEnds(String store) {
-    start(store, DataFormat.V6);
+    start(store);
     for (int from = 0; from < KEYS; from += 1250) {
       assertThat(publish("k", from, from + 1250)).isZero();
       assertThat(publish(AUTOMATIC, from, from + 1250)).isZero();
@@ -113,7 +110,7 @@ class StoredKeysTest {
 
   @Test
   void theManifestListsABlockOnlyAfterAnFsync() {
-    start("embedded", DataFormat.V6);
+    start("embedded");
     world.failSyncs(true);
     publish("k", 0, 1250);
     Await.until("a block is written", this::blocks, count -> count > 0);
@@ -130,7 +127,7 @@ class StoredKeysTest {
   /** A backup copies the blocks after the manifest, so one may have expired in between. */
   @Test
   void aListedBlockThatExpiredDuringABackupIsNotNeeded() {
-    start("embedded", DataFormat.V6);
+    start("embedded");
     publish("old", 0, KEYS / 2);
     Await.until("two blocks are written", this::blocks, count -> count > 1);
     clock.pass(Duration.ofMinutes(8));
@@ -163,7 +160,7 @@ class StoredKeysTest {
 
   @Test
   void aFullBudgetRejectsOnlyNewChosenKeys() {
-    start("embedded", DataFormat.V6);
+    start("embedded");
     publish("k", 0, 1);
     HeapBudget budget = HeapBudget.KEYS.of(world.id.topic());
     long filler = budget.limitBytes();
@@ -183,7 +180,7 @@ class StoredKeysTest {
 
   @Test
   void aGibibyteOfHeapHoldsTheKeysOf5000ASecond() {
-    start("embedded", DataFormat.V6);
+    start("embedded");
     long bytes =
         (long) (5000 * 600.0 * DedupTable.KEY_BYTES * Runtime.getRuntime().maxMemory() / (1 << 30));
     HeapBudget budget = HeapBudget.KEYS.of(world.id.topic());
@@ -197,25 +194,12 @@ class StoredKeysTest {
 
   @Test
   void deletingTheTopicDeletesItsBlocks() {
-    start("embedded", DataFormat.V6);
+    start("embedded");
     publish("k", 0, KEYS);
     Await.until("a block is written", this::blocks, count -> count > 0);
     var deleted = world.kit.<Done>createTestProbe();
     world.tell(new PartitionProtocol.Delete(deleted.ref()));
     deleted.receiveMessage(PartitionWorld.TIMEOUT);
     assertThat(blocks()).isZero();
-  }
-
-  @Test
-  void noBlockIsWrittenWhileARollbackIsPossible() {
-    start("embedded", DataFormat.V5);
-    publish("k", 0, KEYS);
-    assertThat(blocks()).isZero();
-
-    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V6);
-    publish(AUTOMATIC, 0, 100);
-    assertThat(publish("k", KEYS - 50, 2 * KEYS)).isEqualTo(50);
-    restart();
-    assertThat(publish("k", KEYS - 50, 2 * KEYS)).isEqualTo(KEYS + 50);
   }
 }

@@ -9,10 +9,8 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.request.FindDeferred;
 import io.herald.broker.request.FindDeferred.DeferredFound;
 import io.herald.broker.request.PartitionReply;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.common.format.DataFormat;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.Marks;
@@ -45,7 +43,6 @@ class StoredMarksTest {
   private void start(String store, long segmentBytes) {
     var limits = new Limits(segmentBytes, 1 << 20, Duration.ZERO, 0);
     world = PartitionWorld.embedded(directory, "reminders", limits, "--store=" + store);
-    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V8);
     world.start(false, "c");
   }
 
@@ -220,14 +217,5 @@ class StoredMarksTest {
     world.tell(new PartitionProtocol.Delete(deleted.ref()));
     deleted.receiveMessage(PartitionWorld.TIMEOUT);
     assertThat(blocks()).isZero();
-  }
-
-  @Test
-  void noMarkerIsStoredWhileARollbackIsPossible() {
-    start("embedded", 1 << 20);
-    FormatInUse.of(world.kit.system()).turnOn(DataFormat.V7);
-    send(List.of("a"));
-    assertThat(world.publisher.expectMessageClass(AppendReply.Rejected.class).reason())
-        .contains("needs data format 8");
   }
 }

@@ -19,12 +19,8 @@ public final class ClusterAgreement {
   private static final String PATH = "herald.cluster-agreement.";
   private static final String WITHOUT = "without";
   private static final String VERSION = "version";
-
-  /**
-   * Release 1.0 knows no {@link FormatState}, but does not join a node that has another value for
-   * this key than its own. Later releases therefore send it once their store is too new for 1.0.
-   */
-  private static final String FORMAT = "oldest-data-format";
+  private static final String UPGRADE_ADVICE =
+      " (upgrade by one minor version at a time, or stop all nodes first)";
 
   private static final List<String> POINTS =
       List.of(
@@ -90,14 +86,10 @@ public final class ClusterAgreement {
     return differences.isEmpty() ? differences(List.of(SCHEMA_ID), theirs, own) : differences;
   }
 
-  /** A node's {@link #values} with the ID of its cluster, and the format of its store. */
-  static Map<String, String> with(
-      Map<String, String> values, Optional<String> clusterId, Optional<FormatState> formats) {
+  /** A node's {@link #values} with the ID of its cluster. */
+  static Map<String, String> with(Map<String, String> values, Optional<String> clusterId) {
     Map<String, String> all = new LinkedHashMap<>(values);
     clusterId.ifPresent(id -> all.put(CLUSTER_ID, id));
-    formats
-        .filter(own -> own.allowed() > FormatState.UNANNOUNCED.readable())
-        .ifPresent(own -> all.put(FORMAT, own.allowed() + " (upgrade this node)"));
     return all;
   }
 
@@ -141,11 +133,12 @@ public final class ClusterAgreement {
         .filter(point -> !WITHOUT.equals(theirs.get(point)) && !WITHOUT.equals(own.get(point)))
         .map(
             point ->
-                "%s is %s here and %s there"
+                "%s is %s here and %s there%s"
                     .formatted(
                         point,
                         own.getOrDefault(point, "unknown"),
-                        theirs.getOrDefault(point, "unknown")))
+                        theirs.getOrDefault(point, "unknown"),
+                        point.equals(VERSION) ? UPGRADE_ADVICE : ""))
         .collect(Collectors.joining(", "));
   }
 

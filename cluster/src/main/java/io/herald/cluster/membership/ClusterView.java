@@ -223,14 +223,6 @@ public final class ClusterView implements Membership {
     return others.stream().flatMap(member -> member.profile().adminTokenHash().stream());
   }
 
-  /** The hosts of the running members that announce no admin token, as in release 1.0. */
-  public Stream<String> hostsWithoutAdminToken() {
-    return others.stream()
-        .filter(member -> member.isReachable() && member.profile().adminTokenHash().isEmpty())
-        .filter(member -> !member.profile().equals(NodeProfile.UNKNOWN))
-        .map(member -> Endpoint.parse(member.endpoint()).host());
-  }
-
   @Override
   public List<Member> members() {
     return Stream.concat(Stream.of(self()), others.stream())

@@ -26,10 +26,6 @@ import java.util.stream.Stream;
  * @param inUse the format that it writes
  */
 public record FormatState(int readable, int allowed, int inUse) {
-  /** The state of release 1.0, which announces none. */
-  public static final FormatState UNANNOUNCED =
-      new FormatState(DataFormat.V4.number(), DataFormat.V4.number(), DataFormat.V4.number());
-
   /**
    * What a node knows of the others.
    *

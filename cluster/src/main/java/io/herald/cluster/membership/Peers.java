@@ -134,11 +134,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       boolean isUnsettled,
       Optional<DataSettings> settings,
       Optional<SiteState.Report> site,
-      Optional<FormatState> formats) {
-    FormatState formatState() {
-      return formats.orElse(FormatState.UNANNOUNCED);
-    }
-  }
+      Optional<FormatState> formats) {}
 
   /** A message sent over the data connection, to open it and to test that it is not stuck. */
   record DataProbe(String address) implements Command, NodeMessage {}
@@ -339,7 +335,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       setup
           .shared()
           .formats()
-          .flatMap(own -> own.conflictWith(greeting.formatState()))
+          .flatMap(own -> greeting.formats().flatMap(own::conflictWith))
           .ifPresentOrElse(
               conflict -> reject(peer, greeting, conflict), () -> accept(peer, greeting));
     }
@@ -381,7 +377,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   }
 
   private Map<String, String> agreement() {
-    return ClusterAgreement.with(configured, setup.shared().clusterId(), setup.shared().formats());
+    return ClusterAgreement.with(configured, setup.shared().clusterId());
   }
 
   private Optional<String> otherCluster(Greeting greeting) {
@@ -597,7 +593,7 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
         (address, peer) -> {
           if (isInSameCluster(peer)) {
             Endpoint node = Endpoint.parse(ClusterView.endpoint(address));
-            formats.put(node, peer.greeting().formatState());
+            peer.greeting().formats().ifPresent(its -> formats.put(node, its));
             peer.greeting().settings().ifPresent(its -> others.put(node, its));
             peer.greeting().site().ifPresent(its -> sites.put(node, its));
           } else if (peer.isRejected() && !peer.isSilentFor(failureAfter, now)) {

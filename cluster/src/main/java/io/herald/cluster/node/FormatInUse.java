@@ -8,8 +8,9 @@ import io.herald.common.format.DataFormat;
 import java.util.function.Supplier;
 
 /**
- * The data format that this node may write and send. It is the oldest one until every member of the
- * cluster has agreed to a newer one. Any feature that needs a newer format asks here. Thread-safe.
+ * The data format that this node may write and send. It is {@link DataFormat#OLDEST_WRITTEN} until
+ * every member of the cluster has agreed to a newer one. Any feature that needs a newer format asks
+ * here. Thread-safe.
  */
 public final class FormatInUse implements Extension, Supplier<DataFormat> {
   private static final AbstractExtensionId<FormatInUse> ID =
@@ -20,7 +21,7 @@ public final class FormatInUse implements Extension, Supplier<DataFormat> {
         }
       };
 
-  private volatile DataFormat format = DataFormat.OLDEST;
+  private volatile DataFormat format = DataFormat.OLDEST_WRITTEN;
 
   private FormatInUse() {}
 

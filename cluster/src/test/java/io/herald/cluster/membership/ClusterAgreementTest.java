@@ -8,7 +8,6 @@ import io.herald.config.Settings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -76,17 +75,6 @@ class ClusterAgreementTest {
     assertThat(joins(older, newer)).isTrue();
     Config same = ofVersion("1.5").withoutPath("herald.cluster-agreement.default-partitions");
     assertThat(joins(newer, same)).as("of one version").isFalse();
-  }
-
-  @Test
-  void theFirstReleaseIsToldOfAFormatOnlyOnceItCannotReadIt() {
-    assertThat(announced(new FormatState(5, 4, 4))).isEmpty();
-    assertThat(announced(new FormatState(5, 5, 4)))
-        .containsExactly(Map.entry("oldest-data-format", "5 (upgrade this node)"));
-  }
-
-  private static Map<String, String> announced(FormatState state) {
-    return ClusterAgreement.with(Map.of(), Optional.empty(), Optional.of(state));
   }
 
   private static Config ofVersion(String series) {

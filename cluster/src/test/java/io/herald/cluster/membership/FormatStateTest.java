@@ -18,6 +18,7 @@ class FormatStateTest {
   private static final Endpoint B = new Endpoint("b", 1);
   private static final Endpoint C = new Endpoint("c", 1);
   private static final List<Endpoint> NODES = List.of(A, B, C);
+  private static final FormatState EARLIER = new FormatState(4, 4, 4);
   private static final FormatState UPGRADED = new FormatState(5, 4, 4);
   private static final FormatState ALLOWED = new FormatState(5, 5, 4);
   private static final FormatState ON = new FormatState(5, 5, 5);
@@ -38,7 +39,7 @@ class FormatStateTest {
     Others silent = hearing(Map.of(B, UPGRADED));
     assertThat(UPGRADED.next(silent)).isEqualTo(UPGRADED);
     assertThat(silent.lacking(5)).containsExactly("c:1");
-    Others joining = new Others(Set.of(B), Map.of(B, UPGRADED, C, FormatState.UNANNOUNCED), true);
+    Others joining = new Others(Set.of(B), Map.of(B, UPGRADED, C, EARLIER), true);
     assertThat(UPGRADED.next(joining)).isEqualTo(UPGRADED);
     assertThat(joining.lacking(5)).containsExactly("c:1");
     assertThat(UPGRADED.next(Others.UNKNOWN)).isEqualTo(UPGRADED);
@@ -49,11 +50,22 @@ class FormatStateTest {
     assertThat(UPGRADED.next(new Others(Set.of(B, C), Map.of(B, ON), false))).isEqualTo(ON);
   }
 
+  /** Release 1.1 has these rules too, and stays at format 4 while a member is lost. */
+  @Test
+  void aNodeThatIsStillAtFormat4FollowsOneThatBeginsWithFormat9() {
+    FormatState behind = new FormatState(9, 4, 4);
+    FormatState begun = new FormatState(10, 9, 9);
+    assertThat(behind.conflictWith(begun)).isEmpty();
+    assertThat(begun.conflictWith(behind)).isEmpty();
+    assertThat(behind.next(hearing(Map.of(B, begun)))).isEqualTo(new FormatState(9, 9, 9));
+    assertThat(begun.next(hearing(Map.of(B, behind, C, behind)))).isEqualTo(begun);
+  }
+
   @Test
   void nodesConflictOnlyIfOneCannotReadWhatTheOtherHasAllowed() {
-    assertThat(UPGRADED.conflictWith(FormatState.UNANNOUNCED)).isEmpty();
+    assertThat(UPGRADED.conflictWith(EARLIER)).isEmpty();
     assertThat(UPGRADED.conflictWith(new FormatState(6, 5, 5))).isEmpty();
-    assertThat(ALLOWED.conflictWith(FormatState.UNANNOUNCED))
+    assertThat(ALLOWED.conflictWith(EARLIER))
         .contains(
             "the store has data format 5 here, but the release there reads up to 4: upgrade it");
     assertThat(ON.conflictWith(new FormatState(6, 6, 5)))
@@ -70,7 +82,7 @@ class FormatStateTest {
     for (int run = 0; run < 500; run++) {
       Map<Endpoint, FormatState> states = new HashMap<>();
       Map<Endpoint, Map<Endpoint, FormatState>> heard = new HashMap<>();
-      NODES.forEach(node -> states.put(node, FormatState.UNANNOUNCED));
+      NODES.forEach(node -> states.put(node, EARLIER));
       NODES.forEach(node -> heard.put(node, new HashMap<>()));
       for (int step = 0; step < 700; step++) {
         Endpoint node = NODES.get(random.nextInt(NODES.size()));

@@ -15,6 +15,7 @@ import io.herald.config.Settings;
 import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -38,7 +39,9 @@ class PeersTest {
   private final AtomicReference<Optional<String>> ownCluster =
       new AtomicReference<>(Optional.empty());
   private Optional<String> otherCluster = Optional.empty();
-  private volatile FormatState ownFormats = new FormatState(5, 4, 4);
+  private Optional<String> otherVersion = Optional.empty();
+  private Optional<FormatState> otherFormats = Optional.of(new FormatState(9, 9, 9));
+  private volatile FormatState ownFormats = new FormatState(10, 9, 9);
   private final SharedState shared =
       new SharedState() {
         @Override
@@ -116,12 +119,25 @@ class PeersTest {
 
   @Test
   void aNodeThatCannotReadTheStoreIsRejected(@TempDir Path directory) throws Exception {
-    ownFormats = new FormatState(5, 5, 5);
+    ownFormats = new FormatState(10, 10, 10);
     var setup = setup(directory, members -> {}, Set::of);
     ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
     greetUntil(peers, setup.agreed()::isDone);
 
-    assertThatThrownBy(setup.agreed()::join).hasMessageContaining("format 5 here");
+    assertThatThrownBy(setup.agreed()::join).hasMessageContaining("format 10 here");
+    assertThat(registry.listed).doesNotContain(OTHER);
+  }
+
+  @Test
+  void aNodeOfTheFirstReleaseIsRejected(@TempDir Path directory) throws Exception {
+    otherVersion = Optional.of("1.0");
+    otherFormats = Optional.empty();
+    var setup = setup(directory, members -> {}, Set::of);
+    ActorRef<Peers.Command> peers = kit.spawn(Peers.create(setup));
+    greetUntil(peers, setup.agreed()::isDone);
+
+    assertThatThrownBy(setup.agreed()::join)
+        .hasMessageContainingAll("here and 1.0 there", "or stop all nodes first");
     assertThat(registry.listed).doesNotContain(OTHER);
   }
 
@@ -165,13 +181,12 @@ class PeersTest {
   }
 
   private Peers.Greeting greeting(List<String> hears) {
+    var values = new HashMap<>(ClusterAgreement.values(kit.system().settings().config()));
+    otherVersion.ifPresent(version -> values.put("version", version));
     return new Peers.Greeting(
         OTHER,
         "1.0.0",
-        ClusterAgreement.with(
-            ClusterAgreement.values(kit.system().settings().config()),
-            otherCluster,
-            Optional.empty()),
+        ClusterAgreement.with(values, otherCluster),
         NodeProfile.UNKNOWN,
         hears,
         SELF.incarnation(),
@@ -183,7 +198,7 @@ class PeersTest {
         false,
         Optional.empty(),
         Optional.empty(),
-        Optional.empty());
+        otherFormats);
   }
 
   private static final class UnchangingRegistry implements ReplicatedRegistry {

@@ -4,32 +4,27 @@ import java.util.Arrays;
 
 /**
  * A version of the data that nodes store, replicate and back up. A release reads all formats up to
- * its {@link #NEWEST}, and writes the newest one that every member of its cluster can read.
+ * its {@link #NEWEST}, and writes that one once every member of its cluster can read it. A release
+ * adds at most one format.
  */
 public enum DataFormat {
   /** Events and snapshots have no version. Five kinds of them exist in two layouts. */
   V4(4, "1.0"),
 
-  /** Events and snapshots name the format in which they were written. */
-  V5(5, "1.1"),
-
-  /** A channel can reserve a connection on another node, to retry a message alone. */
-  V6(6, "1.1"),
-
-  /** A restored message keeps its attempts and its publish time. */
-  V7(7, "1.1"),
-
-  /** Channels have a job policy and keep outcomes. Topics have reminders and schedules. */
-  V8(8, "1.1"),
-
-  /** A large batch of messages is replicated and stored as its leader has compressed it. */
+  /**
+   * Events and snapshots name their format. It adds reminders, schedules, outcomes, blocks of
+   * deduplication keys, the origins of restored messages, and compressed batches.
+   */
   V9(9, "1.1"),
 
   /** Consumers can postpone messages, and a cursor keeps the leases of HTTP consumers. */
   V10(10, "1.2");
 
-  /** The format of a node or a record that names none. */
+  /** The format of a record that names none. */
   public static final DataFormat OLDEST = V4;
+
+  /** What a node writes until {@link #NEWEST} is on. Every release that it can join reads this. */
+  public static final DataFormat OLDEST_WRITTEN = V9;
 
   public static final DataFormat NEWEST = V10;
 
@@ -42,7 +37,7 @@ public enum DataFormat {
   }
 
   /**
-   * The format with a number. Lower numbers than that of {@link #OLDEST} stand for it.
+   * The format with a number. A number that no format has stands for the next higher one.
    *
    * @param subject what has this format, for the error message
    */

@@ -34,7 +34,7 @@ import java.util.stream.Stream;
  * @param warnings about settings that differ, other clusters, and repairs or removals that cannot
  *     proceed
  * @param site empty with Cassandra, and if the node stores nothing
- * @param format empty if the node stores nothing, or runs release 1.0
+ * @param format empty if the node stores nothing
  */
 @JsonInclude(JsonInclude.Include.NON_ABSENT)
 public record ClusterResponse(

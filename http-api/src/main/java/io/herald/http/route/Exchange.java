@@ -19,12 +19,10 @@ import io.herald.broker.request.Cancellation.Signal;
 import io.herald.broker.stats.BrokerStats;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
-import io.herald.cluster.node.FormatInUse;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.common.format.DataFormat;
 import io.herald.config.Endpoint;
 import io.herald.config.Secrets;
 import io.herald.http.response.HttpError;
@@ -261,14 +259,6 @@ public final class Exchange {
    */
   public PublishMetadata publisher(String clientId) {
     return PublishMetadata.of(remoteAddress(), clientId, caller().map(Caller::name).orElse(""));
-  }
-
-  /** Rejects the request with 503 unless this data format is in use; {@code what} is a plural. */
-  public void requireFormat(DataFormat format, String what) {
-    if (!FormatInUse.of(runtime.system()).get().isAtLeast(format)) {
-      throw new HttpError(
-          503, "NOT_AVAILABLE", what + " cannot be used until all nodes are upgraded");
-    }
   }
 
   /** Adds a remark to the request's line in the audit log. */

@@ -459,7 +459,7 @@ nsqd:
     query:
       <<: *topic
       channels?: boolean Also discard the messages of all channels.
-      dry_run?: boolean Optional, and must be `false`. It makes Herald 1.0 reject the request instead of emptying the channels too.
+      dry_run?: boolean Optional, and must be `false`. Emptying has no preview.
   GET /topic/undo:
     id: describeUndo
     tag: Topics
@@ -618,7 +618,7 @@ nsqd:
     tag: Import
     role: read
     summary: List the cancellations by key that a partition retains
-    description: A restore leaves out the reminders that they cancel. This gets 503 until data format 9 is on.
+    description: A restore leaves out the reminders that they cancel.
     query:
       topic: TopicName The topic.
       partition?: 0..1024=0 The partition; 1024 is the overflow.
@@ -650,7 +650,7 @@ nsqd:
       once: string A deduplication key of up to 128 characters. With `layout=full`, one of letters, digits, dots, dashes and underscores also appears in the `published_by` of the messages.
       partition?: 0..1024=0 The partition, which must exist; 1024 is the overflow.
       layout?: enum(plain,full,dead_letters)=plain With `full`, messages also have due times, partition keys and headers. `dead_letters` is the same for dead letters that can be redriven. It allows no `channel`, and the caller must be allowed to use the topics that the dead letters name.
-      origins?: boolean=false Whether each message ends with when it was first stored in nanoseconds (8 bytes), when its TTL began in milliseconds or 0 (8 bytes), its attempts (2 bytes) and its failures (2 bytes). It needs another layout than `plain`, and gets 503 until data format 7 is on.
+      origins?: boolean=false Whether each message ends with when it was first stored in nanoseconds (8 bytes), when its TTL began in milliseconds or 0 (8 bytes), its attempts (2 bytes) and its failures (2 bytes). It needs another layout than `plain`.
     body: {application/octet-stream: 'binary Each message is its size (4 bytes), its timestamp in nanoseconds (8 bytes) and its body, with big-endian numbers. Unless the layout is `plain`, each body is followed by a due time in milliseconds (8 bytes), a partition key and headers as JSON, the last two each after its size (2 bytes). A request has at most 1 MiB plus one message, and 16,384 messages.'}
     returnsHeaders: {Herald-Message-Id: MessageId The ID of the first message.}
     errors: {404: TOPIC_NOT_FOUND CHANNEL_NOT_FOUND, 409: DIFFERENT_STORE, 413: BODY_TOO_BIG}

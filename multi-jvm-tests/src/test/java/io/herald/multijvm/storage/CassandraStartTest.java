@@ -106,9 +106,9 @@ class CassandraStartTest {
       assertThatThrownBy(checks::run).hasMessageContaining(unnumbered);
       assertThatThrownBy(() -> schema.apply(1)).hasMessageContaining(unnumbered);
 
-      schema.allow(DataFormat.V5);
+      schema.allow(DataFormat.V9);
       schema.apply(1);
-      assertThat(schema.format()).as("applying the schema lowers nothing").isEqualTo(DataFormat.V5);
+      assertThat(schema.format()).as("applying the schema lowers nothing").isEqualTo(DataFormat.V9);
     }
   }
 

@@ -65,7 +65,22 @@ public final class FormatAgreement {
     int saved = FileStatus.exists(file) ? Json.readFile(file, Saved.class).inUse() : 0;
     DataFormat inUse = DataFormat.of(Math.min(saved, allowed), file); // a restore may go back
     state = new FormatState(NEWEST, allowed, inUse.number());
-    writers.turnOn(inUse);
+  }
+
+  /**
+   * Raises a new store, or one of an old release, to {@link DataFormat#OLDEST_WRITTEN}. That needs
+   * no agreement, because every node that this one can join reads it. Call this before anything is
+   * written, but after the other nodes have been contacted: a node that is refused must leave the
+   * store to the earlier release. Blocks.
+   */
+  public synchronized void beginWriting() throws IOException {
+    int oldest = DataFormat.OLDEST_WRITTEN.number();
+    if (state.allowed() < oldest) {
+      store.allowFormat(DataFormat.OLDEST_WRITTEN);
+    }
+    state =
+        new FormatState(NEWEST, Math.max(state.allowed(), oldest), Math.max(state.inUse(), oldest));
+    writers.turnOn(DataFormat.of(state.inUse(), file));
   }
 
   FormatState state() {
@@ -110,7 +125,7 @@ public final class FormatAgreement {
     return outdatedAtNanos.keySet();
   }
 
-  private void moveTo(FormatState next) {
+  private synchronized void moveTo(FormatState next) {
     try {
       if (next.allowed() > state.allowed()) {
         store.allowFormat(DataFormat.of(next.allowed(), file));
@@ -120,7 +135,7 @@ public final class FormatAgreement {
         DataFormat format = DataFormat.of(next.inUse(), file);
         Json.writeFile(file, new Saved(next.inUse()));
         writers.turnOn(format);
-        state = next;
+        state = new FormatState(NEWEST, state.allowed(), next.inUse());
         LOG.info("Data format {} is on, and needs Herald {}", format.number(), format.release());
       }
     } catch (IOException | RuntimeException e) {

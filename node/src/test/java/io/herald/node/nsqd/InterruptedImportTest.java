@@ -56,7 +56,7 @@ class InterruptedImportTest {
 
     @Override
     public StoreInfo describe() {
-      return new StoreInfo("site", 100, disks, false, false);
+      return new StoreInfo("site", 100, disks, true, true);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package io.herald.persistence.backup;
 
+import io.herald.common.format.DataFormat;
 import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.RecordSerializer;
 import io.herald.persistence.backup.Index.Entry;
@@ -268,7 +269,8 @@ public final class Restore implements AutoCloseable {
         var local = new ArchivedCopy(0, 0, 0, false, 0, segment.archived().loss());
         ArchivedCopy copy = archived().getOrDefault(log, local);
         var event = new ManifestEvent.SegmentArchived(segment.number(), segment.baseOffset(), copy);
-        RecordSerializer serializer = StoredState.SERIALIZER; // every directory allows its format
+        RecordSerializer serializer = StoredState.SERIALIZER;
+        store.allow(DataFormat.OLDEST_WRITTEN);
         ByteBuffer payload = ByteBuffer.wrap(serializer.toBinary(event));
         store.append(id, serializer.identifier(), new Stored(serializer.manifest(event), payload));
       }

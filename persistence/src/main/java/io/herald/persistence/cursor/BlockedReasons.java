@@ -7,7 +7,7 @@ import java.util.TreeMap;
 
 /**
  * Why messages block their ordering keys, by offset. Immutable and bounded: once it is full,
- * further reasons are left out. Needs data format 8.
+ * further reasons are left out. Since data format 9.
  */
 public record BlockedReasons(SortedMap<Long, String> byOffset) {
   public static final BlockedReasons NONE = new BlockedReasons(Collections.emptySortedMap());

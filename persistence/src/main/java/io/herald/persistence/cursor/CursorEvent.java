@@ -128,7 +128,7 @@ public sealed interface CursorEvent {
       return with(newNumber, newFollows, outcomes, reasons);
     }
 
-    /** A copy for data format 8. */
+    /** A copy with outcomes and the reasons of blocked messages. */
     public CursorAdvanced explained(StoredOutcomes.Changes newOutcomes, BlockedReasons newReasons) {
       return with(number, follows, newOutcomes, newReasons);
     }
@@ -248,7 +248,7 @@ public sealed interface CursorEvent {
    * @param longestDelayMillis the longest delay of any deferred publish or REQ. It tells a long
    *     delay from a wrong clock, whatever today's limits are
    * @param pacedMillis when a rate limit below one message per second last let a message through;
-   *     otherwise 0. Needs data format 8
+   *     otherwise 0. Since data format 9
    */
   record Counters(long requeued, long timedOut, long longestDelayMillis, long pacedMillis) {
     public static final Counters ZERO = new Counters(0, 0, 0);

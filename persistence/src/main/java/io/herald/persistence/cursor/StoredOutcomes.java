@@ -7,7 +7,7 @@ import java.util.TreeMap;
 /**
  * How a channel's messages ended, if not by a FIN, a dead letter or expiry. A finished message that
  * is not listed was therefore finished by a consumer, unless it is below {@code unknownTo} or in
- * {@code unsure}. Immutable and bounded. Needs data format 8.
+ * {@code unsure}. Immutable and bounded. Since data format 9.
  *
  * @param version that of the latest {@link Changes}; 0 if there were none, so nothing is known
  * @param unknownTo outcomes below this offset may be missing
@@ -27,7 +27,7 @@ public record StoredOutcomes(
    *
    * @param follows the version of the last confirmed flush. If the cursor has an earlier one, a
    *     power failure has lost outcomes
-   * @param added the new outcomes and the new version, which is 0 before data format 8
+   * @param added the new outcomes and the new version, which is 0 before data format 9
    */
   public record Changes(long follows, StoredOutcomes added) {
     public static final Changes NONE = new Changes(0, StoredOutcomes.NONE);

@@ -33,7 +33,7 @@ public sealed interface ManifestEvent {
   /** Replaces the deduplication keys of the manifest, or of a block of keys or markers. */
   record PublishKeysKept(KeyLog keys) implements ManifestEvent {}
 
-  /** Replaces the list of key blocks. Since format 6. */
+  /** Replaces the list of key blocks. Since format 9. */
   record KeyBlocksChanged(KeyBlocks blocks) implements ManifestEvent {}
 
   /**
@@ -43,14 +43,14 @@ public sealed interface ManifestEvent {
   record MarksKept(long segment, SegmentMarks marks) implements ManifestEvent {}
 
   /**
-   * Replaces the list of marker blocks. Since format 8.
+   * Replaces the list of marker blocks. Since format 9.
    *
    * @param lastSegment the manifest's markers of the segments up to this number are replaced
    * @param rest those of them that are still needed and are in no block
    */
   record MarkersMoved(KeyBlocks blocks, long lastSegment, KeyLog rest) implements ManifestEvent {}
 
-  /** Replaces what the partition owes its first durable channel. Since format 6. */
+  /** Replaces what the partition owes its first durable channel. Since format 9. */
   record BacklogChanged(WaitingBacklog backlog) implements ManifestEvent {}
 
   /**

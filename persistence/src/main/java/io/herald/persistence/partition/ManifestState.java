@@ -40,10 +40,10 @@ import java.util.function.UnaryOperator;
  * @param isUncompressed whether the topic has {@code compression=none}
  * @param closed the start offsets of deleted channels whose cursors may still be in the store
  * @param audiences the messages in sealed segments that are for a single channel
- * @param keyBlocks where the older deduplication keys are; since format 6
+ * @param keyBlocks where the older deduplication keys are; since format 9
  * @param waiting the messages below {@code heldFrom} that wait for a durable channel; since format
  *     6
- * @param marks the markers and the occurrences of schedules in sealed segments; since format 8
+ * @param marks the markers and the occurrences of schedules in sealed segments; since format 9
  */
 public record ManifestState(
     long firstOffset,

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 
 /**
  * What a partition still needs of the {@link SegmentMarks} of its sealed segments, which may be
- * compacted, archived or deleted. Immutable. Since data format 8.
+ * compacted, archived or deleted. Immutable. Since data format 9.
  *
  * @param markers those that are in no block, by the number of their segment or {@link #MERGED}
  * @param blocks the logs with the other markers, in no order of offsets. A block whose end offset

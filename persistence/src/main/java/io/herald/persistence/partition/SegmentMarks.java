@@ -9,7 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * The sum of the {@link Marks} in the batches of an open segment. Immutable. Since data format 8.
+ * The sum of the {@link Marks} in the batches of an open segment. Immutable. Since data format 9.
  *
  * @param markers the hash of each marker's key, with its offset and no time. Offsets may repeat
  * @param occurrences the latest occurrence of each schedule, by its name

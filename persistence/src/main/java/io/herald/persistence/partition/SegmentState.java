@@ -44,7 +44,7 @@ import java.util.TreeMap;
  * @param lastMillis the latest publish time of its messages
  * @param lastDueMillis the latest due time of its deferred messages
  * @param audiences its messages that are for a single channel
- * @param marks its markers and the occurrences of schedules; since format 8
+ * @param marks its markers and the occurrences of schedules; since format 9
  */
 public record SegmentState(
     long nextOffset,
@@ -130,7 +130,7 @@ public record SegmentState(
   /**
    * A batch of messages that were stored together. This is the only event type in a segment.
    *
-   * @param batch at least one message or, since format 8, marker
+   * @param batch at least one message or, since format 9, marker
    */
   public record MessagesAppended(MessageBatch batch) {
     /**
@@ -373,8 +373,8 @@ public record SegmentState(
        *   headers         count { offset delta   JSON }
        *   partition keys  count { offset - end of previous run   messages   key }
        *   timestamps      count { offset - end of previous run   messages   timestamp delta (signed) }
-       *   origins         see PackedMessages; since data format 7
-       *   marks           see PackedMessages; since data format 8
+       *   origins         see PackedMessages; since data format 9
+       *   marks           see PackedMessages; since data format 9
        * </pre>
        *
        * <p>Each of the last five sections is omitted if it and all later sections are empty.

@@ -1,7 +1,7 @@
 package io.herald.persistence.topic;
 
 /**
- * A message that a topic publishes at recurring times. Since data format 8.
+ * A message that a topic publishes at recurring times. Since data format 9.
  *
  * @param cron a valid cron expression
  * @param zone the ID of the time zone in which the expression applies

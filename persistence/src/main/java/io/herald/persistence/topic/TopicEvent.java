@@ -54,10 +54,10 @@ public sealed interface TopicEvent {
   /** A channel's settings were changed. An empty string resets a setting to its default. */
   record ChannelConfigured(ChannelName channel, SettingValues values) implements TopicEvent {}
 
-  /** Schedules were created or replaced; the keys are their names. Since format 8. */
+  /** Schedules were created or replaced; the keys are their names. Since format 9. */
   record SchedulesSet(Map<String, Schedule> schedules) implements TopicEvent {}
 
-  /** Since format 8. */
+  /** Since format 9. */
   record ScheduleDeleted(String name) implements TopicEvent {}
 
   /** A recovery from the loss of most replicas has replaced the topic's state with this one. */

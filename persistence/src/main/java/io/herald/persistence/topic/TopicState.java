@@ -43,7 +43,7 @@ import java.util.function.Consumer;
  * @param recoveredMillis the time of the last recovery, in epoch milliseconds; 0 if there was none.
  *     Like the revision, it is retained when the topic is deleted
  * @param schedulesIfAny by name; optional because nodes of earlier releases send states without it.
- *     Since format 8
+ *     Since format 9
  */
 public record TopicState(
     Phase phase,

@@ -612,14 +612,14 @@ class FollowerTest {
     assertThat(versions(before)).containsExactly(1, 1);
     assertThat(standby.resolve("format")).hasContent("4");
 
-    store.allow(DataFormat.V5);
+    store.allow(DataFormat.V9);
     partition.publish(new byte[10]);
     BackupWriter.Stored after = take(follower);
 
     assertThat(after.addedBytes()).isLessThan(1000);
-    assertThat(versions(after.key())).containsExactly(5, 5);
+    assertThat(versions(after.key())).containsExactly(9, 9);
     assertThat(updated(standby, after.key()).damage()).isEmpty();
-    assertThat(standby.resolve("format")).hasContent("5");
+    assertThat(standby.resolve("format")).hasContent("9");
     assertThat(BackedUpStore.contents(standby)).isEqualTo(store.contents());
     assertThat(updated(directory.resolve("rollback"), before).damage()).isEmpty();
     assertThat(directory.resolve("rollback/format")).hasContent("4");
@@ -627,7 +627,7 @@ class FollowerTest {
     follower.lease().release();
     try (var behind = new BackedUpStore(directory.resolve("behind"))) {
       backups = BackedUpStore.backups(behind.source(), "site");
-      assertThat(versions(take(follower(LONG)).key())).containsExactly(5, 5);
+      assertThat(versions(take(follower(LONG)).key())).containsExactly(9, 9);
     }
   }
 

@@ -360,7 +360,7 @@ class BackupTest {
   }
 
   @ParameterizedTest
-  @CsvSource({"V4, 1", "V5, 5"})
+  @CsvSource({"V4, 1", "V9, 9"})
   void aBackupAndItsRestoreHaveTheFormatOfTheNode(DataFormat format, int version) throws Exception {
     try (BackedUpStore store = open()) {
       store.allow(format);
@@ -371,7 +371,7 @@ class BackupTest {
       assertThat(ByteBuffer.wrap(saved).getInt(8)).isEqualTo(version);
       assertThat(restore(saved, "restored").damage()).isEmpty();
       assertThat(directory.resolve("restored/format")).hasContent("" + format.number());
-      saved[11] ^= 4; // the other version
+      saved[11] ^= 8; // the other version
       assertThatThrownBy(() -> restore(saved, "other")).hasMessage("the backup is damaged");
     }
   }
@@ -381,7 +381,7 @@ class BackupTest {
     try (BackedUpStore store = open()) {
       filled(store, "t");
 
-      byte[] saved = saveAround(backup(store.source()), () -> store.allow(DataFormat.V5));
+      byte[] saved = saveAround(backup(store.source()), () -> store.allow(DataFormat.V9));
 
       assertThatThrownBy(() -> restore(saved, "restored")).hasMessageContaining("was raised");
     }

@@ -137,11 +137,11 @@ final class DataDirectoryTest {
     Path path = written();
     try (DataDirectory data = DataDirectory.open(path)) {
       assertThat(data.format()).isEqualTo(DataFormat.V4);
-      data.allow(DataFormat.V5);
+      data.allow(DataFormat.V9);
       data.allow(DataFormat.V4);
     }
     try (DataDirectory data = DataDirectory.open(path)) {
-      assertThat(data.format()).isEqualTo(DataFormat.V5);
+      assertThat(data.format()).isEqualTo(DataFormat.V9);
     }
   }
 

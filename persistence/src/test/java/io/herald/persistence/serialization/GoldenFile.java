@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import akka.actor.testkit.typed.javadsl.ActorTestKit;
 import akka.serialization.SerializationExtension;
 import akka.serialization.SerializerWithStringManifest;
+import io.herald.persistence.RecordSerializer;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.NotSerializableException;
@@ -30,7 +31,8 @@ public final class GoldenFile {
       SerializerWithStringManifest serializer, String directory, String manifest, Object sample)
       throws IOException {
     byte[] golden = bytes(directory, manifest);
-    assertThat(serializer.manifest(sample)).isEqualTo(manifest);
+    String format = serializer instanceof RecordSerializer ? "@9" : "";
+    assertThat(serializer.manifest(sample)).isEqualTo(manifest + format);
     assertThat(HexFormat.of().formatHex(serializer.toBinary(sample)))
         .isEqualTo(HexFormat.of().formatHex(golden));
     assertThat(serializer.fromBinary(golden, manifest)).isEqualTo(sample);

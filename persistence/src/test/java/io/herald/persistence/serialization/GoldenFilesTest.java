@@ -51,9 +51,10 @@ public abstract class GoldenFilesTest {
   @MethodSource("files")
   protected void aRecordNamesItsFormatAndALaterOneIsRejected(String file) throws IOException {
     byte[] golden = GoldenFile.bytes(directory, file);
-    assertThat(new RecordSerializer(() -> DataFormat.V5).manifest(samples.get(file)))
-        .isEqualTo(file + "@5");
-    assertThat(serializer.fromBinary(golden, file + "@5")).isEqualTo(samples.get(file));
+    assertThat(serializer.manifest(samples.get(file))).isEqualTo(file + "@9");
+    for (int format = 5; format <= DataFormat.NEWEST.number(); format++) {
+      assertThat(serializer.fromBinary(golden, file + "@" + format)).isEqualTo(samples.get(file));
+    }
     String later = file + "@" + (DataFormat.NEWEST.number() + 1);
     assertThatThrownBy(() -> serializer.fromBinary(golden, later))
         .hasMessageContainingAll(later, "later release")

@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * What an append or a batch stores besides its messages, in the same write. Offsets are partition
- * offsets, or zero-based indexes until offsets have been assigned. Immutable. Since data format 8.
+ * offsets, or zero-based indexes until offsets have been assigned. Immutable. Since data format 9.
  *
  * @param markers in ascending order of their offsets
  * @param occurrences the occurrences of schedules that its messages stand for

@@ -296,20 +296,10 @@ public record MessageBatch(
 
     /**
      * A delay that ends at a positive time in milliseconds since the epoch, however late its
-     * message is stored. Such delays are negative. Since data format 8.
+     * message is stored. Such delays are negative. Since data format 9.
      */
     public static long until(long atMillis) {
       return -atMillis;
-    }
-
-    /** Whether any of these delays is a result of {@link #until}. */
-    public boolean hasAbsoluteDelay() {
-      for (long delay : dueMillis) {
-        if (delay < 0) {
-          return true;
-        }
-      }
-      return false;
     }
 
     /** Converts delays that begin at {@code millis} to due times, none of which is earlier. */

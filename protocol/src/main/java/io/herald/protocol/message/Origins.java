@@ -9,7 +9,7 @@ import java.util.List;
  * What restored messages have brought along from the topic that they were first stored in. Their
  * frames have the time of the restore, because seeks and retention need times that rise with the
  * offsets. Offsets are partition offsets, or zero-based indexes until offsets have been assigned.
- * Immutable. Since data format 7.
+ * Immutable. Since data format 9.
  *
  * @param runs in ascending order and without overlaps; messages between them were not restored
  */

@@ -87,8 +87,8 @@ public final class RaftConnections implements AutoCloseable {
   private static final int RECORD_BYTES = 16 << 10; // the TLS record size
 
   /**
-   * Release 1.0 sends 0 for the same version. Send a higher one only once the {@link
-   * io.herald.common.format.DataFormat} that introduces it is in use.
+   * Send a higher one only once the {@link io.herald.common.format.DataFormat} that introduces it
+   * is in use.
    */
   private static final int VERSION = 1;
 
