@@ -10,34 +10,29 @@ import akka.http.javadsl.model.MediaTypes;
 import akka.http.javadsl.model.headers.RawHeader;
 import akka.stream.javadsl.Source;
 import akka.util.ByteString;
-import io.herald.broker.Broker;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TrustedClient;
-import io.herald.cluster.runtime.ClientMemory;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebClient.Servers;
-import io.herald.config.AuthSettings;
 import io.herald.config.Settings;
-import io.herald.http.response.ClusterResponse;
+import io.herald.http.cluster.AllNodes;
+import io.herald.http.cluster.Forwarding;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.QueryParameters;
-import io.herald.http.route.RouteTable;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.HttpSite;
-import io.herald.lookup.registry.LookupRegistry;
-import io.herald.lookup.registry.ProducerInfo;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.zip.CRC32C;
@@ -82,60 +77,18 @@ public final class ConsoleSite implements HttpSite {
   /** The maximum body size for {@code /do/pub}; the receiving node also applies its own limit. */
   private static final long MESSAGE_BYTES_MAX = 16L << 20;
 
-  private static final long TOKEN_BYTES_MAX = 4L << 10;
-
-  /**
-   * The maximum body size for any other change. Parsed JSON can be fifty times as large as its
-   * text.
-   */
-  private static final long BODY_BYTES_MAX = 64L << 10;
-
   private final HttpRuntime runtime;
   private final HttpGate gate;
   private final Sessions sessions;
   private final String root;
   private final Assets assets;
   private final Views views;
-  private final Changes changes;
-  private final AllNodes allNodes;
+  private final AllNodes cluster;
   private final Nodes.Place place;
   private final AdminUsers users;
   private final Notifications notifications;
   private final Graphite graphite;
   private final NsqadminApi nsqadmin;
-
-  /**
-   * Creates the console of a node.
-   *
-   * @param self the identity that the node advertises
-   * @param tls trusted CAs and the client certificate for requests to other nodes
-   */
-  public ConsoleSite(
-      HttpRuntime runtime,
-      HttpGate gate,
-      Settings settings,
-      Broker broker,
-      LookupRegistry registry,
-      Supplier<ProducerInfo> self,
-      Supplier<ClusterResponse> cluster,
-      Supplier<RouteTable> nsqd,
-      Supplier<RouteTable> nsqlookupd,
-      Supplier<ClientTls> tls) {
-    this(
-        runtime,
-        gate,
-        settings,
-        new Nodes.Place(
-            Optional.of(self),
-            request -> nsqd.get().handle(request),
-            request -> nsqlookupd.get().handle(request),
-            new Forwarding(List.of(nsqd, nsqlookupd)),
-            registry,
-            cluster,
-            () -> settings.store().store().isShared()),
-        Optional.of(broker),
-        servers -> new TrustedClient(tls, servers, Nodes.SHORT_TIMEOUT, runtime.executor()));
-  }
 
   /**
    * Creates a standalone console for the nsqds in {@link Settings#upstream}.
@@ -149,10 +102,8 @@ public final class ConsoleSite implements HttpSite {
         servers -> new TrustedClient(tls, servers, timeout, runtime.executor());
     Upstream upstream =
         new Upstream(settings.upstream(), clients.apply(Servers.NODES), runtime.executor());
-    return new ConsoleSite(
-        runtime,
-        HttpGate.open(runtime.system(), settings),
-        settings,
+    HttpGate gate = HttpGate.open(runtime.system(), settings);
+    Nodes.Place place =
         new Nodes.Place(
             Optional.empty(),
             config,
@@ -160,51 +111,46 @@ public final class ConsoleSite implements HttpSite {
             new Forwarding(List.of()),
             upstream,
             upstream::cluster,
-            () -> !upstream.cluster().leader().isEmpty()),
-        Optional.empty(),
-        clients);
+            () -> !upstream.cluster().leader().isEmpty());
+    AllNodes cluster =
+        AllNodes.of(runtime, gate, settings, place, Optional.empty(), clients.apply(Servers.NODES));
+    return new ConsoleSite(runtime, gate, settings, cluster, clients.apply(Servers.CONFIGURED));
   }
 
-  private ConsoleSite(
+  /**
+   * Creates a console.
+   *
+   * @param client sends requests to the servers that the settings name
+   */
+  public ConsoleSite(
       HttpRuntime runtime,
       HttpGate gate,
       Settings settings,
-      Nodes.Place place,
-      Optional<Broker> broker,
-      Function<Servers, Supplier<WebClient>> clients) {
+      AllNodes cluster,
+      Supplier<WebClient> client) {
     this.runtime = runtime;
     this.gate = gate;
-    this.place = place;
+    this.cluster = cluster;
+    this.place = cluster.nodes().place();
     this.sessions = new Sessions(settings.console(), System::nanoTime);
-    boolean isAlone = settings.auth().auth() == AuthSettings.Auth.CERTIFICATE;
-    Nodes nodes = new Nodes(runtime, gate, place, isAlone, clients.apply(Servers.NODES));
-    CounterPoller poller = new CounterPoller(nodes, broker);
     this.root = settings.console().root();
     this.assets = new Assets(root);
     this.users = new AdminUsers(settings.console(), runtime);
-    this.views = new Views(gate, nodes, poller, place.cluster(), users);
-    this.changes = new Changes(nodes, poller, place.lookups(), place.cluster());
-    this.allNodes = new AllNodes(nodes, changes);
-    Supplier<WebClient> client = clients.apply(Servers.CONFIGURED);
+    this.views = new Views(gate, cluster.nodes(), cluster.state(), users);
     this.notifications = new Notifications(runtime, settings, users, client);
     this.graphite = new Graphite(settings, client);
+    String configFrom = settings.console().allowConfigFromCidr();
     this.nsqadmin =
         new NsqadminApi(
-            nodes,
-            place,
-            poller,
-            changes,
-            users,
-            notifications,
-            graphite,
-            settings.console().allowConfigFromCidr());
+            cluster.nodes(), place, cluster.changes(), users, notifications, graphite, configFrom);
   }
 
   @Override
   public CompletionStage<HttpResponse> handle(HttpRequest request) {
     return fresh()
         .thenCompose(
-            known -> gate.identifying(request, runtime, () -> metered(request, this::route)))
+            known ->
+                gate.identifying(request, runtime, () -> cluster.metered(request, this::route)))
         .whenComplete((made, failure) -> expire(request))
         .exceptionally(failure -> rejection(request, failure))
         .thenApply(made -> isNsqadmins(request) ? made : Responses.own(made))
@@ -215,63 +161,6 @@ public final class ConsoleSite implements HttpSite {
   private boolean isNsqadmins(HttpRequest request) {
     String path = request.getUri().getPathString();
     return path.startsWith(root + "api/") || path.startsWith(root + "config/");
-  }
-
-  /** Handles an nsqd API request for all nodes; see {@link AllNodes}. */
-  CompletionStage<HttpResponse> askAll(HttpRequest request) {
-    return gate.identifying(request, runtime, () -> askAllIdentified(request));
-  }
-
-  private CompletionStage<HttpResponse> askAllIdentified(HttpRequest request) {
-    if (gate.callerOf(request).isEmpty()) {
-      return place.own().handle(request); // the endpoint rejects and audits it
-    }
-    CompletionStage<HttpResponse> answer;
-    try {
-      check(gate.foreignPage(request, request.getUri().getPathString().equals(LeaderStats.PATH)));
-      // A query must not keep memory for a body while it waits for response memory.
-      long bytesMax = request.method().value().equals("GET") ? TOKEN_BYTES_MAX : BODY_BYTES_MAX;
-      answer =
-          withBody(
-              ConsoleUser.of(request, gate),
-              bytesMax,
-              (user, body) ->
-                  metered(
-                      user.request(),
-                      once -> allNodes.ask(new ConsoleUser(once, user.caller()), body)));
-    } catch (RuntimeException rejection) {
-      request.discardEntityBytes(runtime.materializer());
-      answer = CompletableFuture.failedStage(rejection);
-    }
-    return answer
-        .thenApply(Responses::own)
-        .exceptionally(failure -> Responses.problem(audited(request, HttpError.of(failure))));
-  }
-
-  /** Completes this node's response to {@code /stats} for a topic that runs on other nodes. */
-  CompletionStage<HttpResponse> addLeaderStats(HttpRequest request, HttpResponse own) {
-    return own.status().isFailure()
-        ? completedFuture(own)
-        : metered(request, once -> allNodes.addLeaderStats(ConsoleUser.of(once, gate), own))
-            .exceptionally(failure -> Responses.problem(HttpError.of(failure)));
-  }
-
-  /** Replaces this node's response to {@code /diagnosis}, unless it has rejected the request. */
-  CompletionStage<HttpResponse> diagnoseAll(HttpRequest request, HttpResponse own) {
-    return own.status().isFailure()
-        ? completedFuture(own)
-        : metered(request, once -> views.diagnoses(ConsoleUser.of(once, gate)))
-            .thenApply(listing -> Responses.own(Responses.json(listing)))
-            .exceptionally(failure -> Responses.problem(HttpError.of(failure)));
-  }
-
-  /**
-   * Runs work that queries nodes, and charges their responses to the client budget until it is
-   * done.
-   */
-  private <T> CompletionStage<T> metered(
-      HttpRequest request, Function<HttpRequest, CompletionStage<T>> work) {
-    return ResponseMemory.during(request, runtime.memory().budget(), work);
   }
 
   /** Refreshes a standalone console's node list. */
@@ -299,19 +188,11 @@ public final class ConsoleSite implements HttpSite {
       LOG.error("{} failed", new Exchange(request, runtime, ""), cause);
     }
     if (error.code().startsWith("FOREIGN_")) { // the user needs the explanation
-      return Responses.problem(audited(request, error));
+      return Responses.problem(cluster.audited(request, error));
     }
     return isNsqadmins(request)
         ? Responses.error(new HttpError(error.status(), error.code()))
         : Responses.problem(error);
-  }
-
-  /** Audits a rejected cross-site request; routes audit their own rejections. */
-  private HttpError audited(HttpRequest request, HttpError error) {
-    if (error.code().startsWith("FOREIGN_")) {
-      HttpGate.rejected("", request, runtime, error.status());
-    }
-    return error;
   }
 
   /** The path relative to the console's root. */
@@ -332,47 +213,30 @@ public final class ConsoleSite implements HttpSite {
     String first = path.replaceAll("/.*", "");
     String rest = path.substring(Math.min(path.length(), first.length() + 1));
     if (method.equals("GET") || method.equals("HEAD")) {
-      return shortBody(request) // no body is expected, but clients may send one
+      return cluster
+          .shortBody(request) // no body is expected, but clients may send one
           .thenComposeAsync(body -> answer(request, first, rest), runtime.executor());
     }
     check(gate.foreignPage(request, false));
     switch (first) {
       case "login":
-        return shortBody(request)
+        return cluster
+            .shortBody(request)
             .thenApplyAsync(
                 token -> login(request, new String(token, StandardCharsets.UTF_8).strip()),
                 runtime.executor());
       case "logout":
-        return shortBody(request)
+        return cluster
+            .shortBody(request)
             .thenApply(body -> Responses.json(new byte[0]).addHeader(sessions.end(request)));
       default:
-        ConsoleUser user =
+        Sender user =
             user(request); // authenticate first, so unauthenticated clients cannot fill memory with
         // bodies
-        long bytesMax = path.equals("do/pub") ? MESSAGE_BYTES_MAX : BODY_BYTES_MAX;
-        return withBody(user, bytesMax, (sender, body) -> change(sender, first, rest, body));
+        long bytesMax = path.equals("do/pub") ? MESSAGE_BYTES_MAX : AllNodes.BODY_BYTES_MAX;
+        return cluster.withBody(
+            user, bytesMax, (sender, body) -> change(sender, first, rest, body));
     }
-  }
-
-  /**
-   * Reads a body as soon as there is memory to publish it, and keeps that memory until the work is
-   * done. {@code work} receives a user whose requests to this node share the same reservation.
-   */
-  private CompletionStage<HttpResponse> withBody(
-      ConsoleUser user,
-      long bytesMax,
-      BiFunction<ConsoleUser, byte[], CompletionStage<HttpResponse>> work) {
-    Exchange exchange = exchange(user.request(), bytesMax);
-    return exchange.spend(
-        runtime.memory().publishes(),
-        ClientMemory.ofPublish(exchange.expectedBytes(bytesMax), 1),
-        memory -> {
-          HttpRequest reserved = user.request().addAttribute(Exchange.BODY_MEMORY, memory);
-          return exchange
-              .body(bytesMax, bodyTooBig())
-              .thenComposeAsync( // the caller may have lost rights while the body arrived
-                  body -> work.apply(ConsoleUser.of(reserved, gate), body), runtime.executor());
-        });
   }
 
   private CompletionStage<HttpResponse> answer(HttpRequest request, String first, String rest) {
@@ -399,47 +263,37 @@ public final class ConsoleSite implements HttpSite {
     }
   }
 
-  private CompletionStage<byte[]> shortBody(HttpRequest request) {
-    return exchange(request, TOKEN_BYTES_MAX).body(TOKEN_BYTES_MAX, bodyTooBig());
-  }
-
-  /** Rejects a request whose declared body is too large, before reading any of it. */
-  private Exchange exchange(HttpRequest request, long bytesMax) {
-    if (request.entity().getContentLengthOption().orElse(0) > bytesMax) {
-      throw bodyTooBig();
-    }
-    return new Exchange(request, runtime, "");
-  }
-
-  private static HttpError bodyTooBig() {
-    return new HttpError(413, "BODY_TOO_BIG");
-  }
-
   /**
    * Authenticates the sender of a request; all views and changes call this first. Other sites may
    * link to the console's pages, but may not make a browser request their data.
    */
-  private ConsoleUser user(HttpRequest request) {
+  private Sender user(HttpRequest request) {
     boolean isForScripts = isNsqadmins(request);
     check(gate.foreignPage(request, isForScripts));
     if (!isForScripts) {
       check(gate.foreignHost(request));
     }
-    return ConsoleUser.of(request, gate, sessions);
+    try { // a session takes precedence over the Authorization header, which may be for a proxy
+      return Sender.of(
+          sessions.token(request).map(it -> Sender.withToken(request, it)).orElse(request), gate);
+    } catch (HttpError unknown) {
+      sessions.end(request); // its caller may have been removed
+      throw unknown;
+    }
   }
 
   /**
    * Like {@link #user}, for a query that is rejected while the user is over its share of the HTTP
    * threads.
    */
-  private ConsoleUser querying(HttpRequest request) {
-    ConsoleUser user = user(request);
+  private Sender querying(HttpRequest request) {
+    Sender user = user(request);
     user.account(runtime).admit();
     return user;
   }
 
   private CompletionStage<HttpResponse> change(
-      ConsoleUser user, String first, String rest, byte[] body) {
+      Sender user, String first, String rest, byte[] body) {
     return switch (first) {
       case "do" -> make(user, rest, body);
       case "api" -> api(user, rest, body);
@@ -448,11 +302,12 @@ public final class ConsoleSite implements HttpSite {
     };
   }
 
-  private CompletionStage<HttpResponse> make(ConsoleUser user, String endpoint, byte[] body) {
+  private CompletionStage<HttpResponse> make(Sender user, String endpoint, byte[] body) {
     HttpRequest request = user.request();
     users.require(request);
     QueryParameters query = user.query();
-    return changes
+    return cluster
+        .changes()
         .make(user, request.method().value(), endpoint, query, body)
         .thenApplyAsync(
             outcome -> {
@@ -467,14 +322,14 @@ public final class ConsoleSite implements HttpSite {
             runtime.executor());
   }
 
-  private CompletionStage<HttpResponse> api(ConsoleUser user, String path, byte[] body) {
+  private CompletionStage<HttpResponse> api(Sender user, String path, byte[] body) {
     return nsqadmin
         .answer(user, path, user.query(), body)
         .thenApplyAsync(Responses::json, user.account(runtime));
   }
 
   private CompletionStage<HttpResponse> render(HttpRequest request) {
-    ConsoleUser user = user(request);
+    Sender user = user(request);
     user.requireAllTopics(); // Graphite expressions can reference any topic
     return graphite.render(user.rawQuery(), user.cancellation());
   }
@@ -484,7 +339,7 @@ public final class ConsoleSite implements HttpSite {
     if (!gate.wantsTokens() && gate.adminTokenFile().isEmpty()) {
       throw new HttpError(404, "NOT_FOUND");
     }
-    if (!gate.hasValidToken(ConsoleUser.withToken(request, token))) {
+    if (!gate.hasValidToken(Sender.withToken(request, token))) {
       HttpGate.rejected("", request, runtime, 401);
       throw new HttpError(401, "INVALID_TOKEN");
     }
@@ -493,7 +348,7 @@ public final class ConsoleSite implements HttpSite {
   }
 
   private CompletionStage<HttpResponse> view(HttpRequest request, String name) {
-    ConsoleUser user = querying(request);
+    Sender user = querying(request);
     Views.View view = views.named(name);
     QueryParameters query = user.query();
     boolean isStream =
@@ -540,7 +395,7 @@ public final class ConsoleSite implements HttpSite {
   private CompletionStage<ByteString> event(
       HttpRequest request, Views.View view, QueryParameters query) {
     return fresh()
-        .thenCompose(known -> metered(request, once -> view.answer(querying(once), query)))
+        .thenCompose(known -> cluster.metered(request, once -> view.answer(querying(once), query)))
         .handleAsync(
             (record, failure) ->
                 failure == null

@@ -1,6 +1,9 @@
 package io.herald.console;
 
-import io.herald.console.Nodes.Problem;
+import io.herald.http.cluster.ClusterCounters;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.ChannelSum;
@@ -16,8 +19,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /** Finds topics, channels and nodes by partial name, and messages by ID. */
-record Finder(
-    Nodes nodes, ConsoleUser visitor, ClusterCounters snapshot, List<MemberResponse> members) {
+record Finder(Nodes nodes, Sender visitor, ClusterCounters snapshot, List<MemberResponse> members) {
   private static final int FOUND_DEFAULT = 20;
   private static final int FOUND_MAX = 1000;
 

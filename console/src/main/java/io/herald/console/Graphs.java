@@ -4,7 +4,9 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import static java.util.stream.Collectors.joining;
 
 import io.herald.broker.auth.Caller;
-import io.herald.console.Nodes.Node;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.TopicSum;
@@ -56,7 +58,7 @@ final class Graphs {
    * caller that may not see whole nodes.
    */
   CompletionStage<MetricsSeries> ofNodes(
-      Optional<Node> one, List<TopicSum> topics, ConsoleUser user, QueryParameters query) {
+      Optional<Node> one, List<TopicSum> topics, Sender user, QueryParameters query) {
     return user.caller().isLimited()
         ? ofTopics(one, largest(topics), user, query).thenApply(MetricsSeries::total)
         : history(one, user, query, "");
@@ -74,7 +76,7 @@ final class Graphs {
    * as nsqds, are omitted.
    */
   CompletionStage<MetricsSeries> history(
-      Optional<Node> one, ConsoleUser user, QueryParameters query, String parameters) {
+      Optional<Node> one, Sender user, QueryParameters query, String parameters) {
     String span = query.find("span").orElse("hour");
     String target = "/stats/history?span=" + Paths.encode(span) + parameters;
     List<Node> heralds =
@@ -96,7 +98,7 @@ final class Graphs {
 
   /** A sparkline for each of up to {@link #TOPICS_MAX} topics. */
   CompletionStage<MetricsSeries> ofTopics(
-      Optional<Node> one, List<TopicSum> rows, ConsoleUser user, QueryParameters query) {
+      Optional<Node> one, List<TopicSum> rows, Sender user, QueryParameters query) {
     if (rows.isEmpty()) {
       return completedFuture(MetricsSeries.sum(List.of()));
     }
@@ -105,7 +107,7 @@ final class Graphs {
     return history(one, user, query, "&points=" + SPARK_POINTS + topics);
   }
 
-  private CompletionStage<List<MetricsSeries>> ask(List<Node> of, ConsoleUser user, String target) {
+  private CompletionStage<List<MetricsSeries>> ask(List<Node> of, Sender user, String target) {
     return nodes
         .get(of, user.detached(), target)
         .thenApply(
@@ -117,7 +119,7 @@ final class Graphs {
 
   /** Adds the metrics history that currently unresponsive nodes sent to this node earlier. */
   private CompletionStage<List<MetricsSeries>> withGone(
-      List<MetricsSeries> own, ConsoleUser user, String target) {
+      List<MetricsSeries> own, Sender user, String target) {
     String answered = own.stream().map(each -> "&without=" + each.node()).collect(joining());
     return ask(List.of(nodes.self()), user, target + "&others=true" + answered)
         .thenApply(gone -> Stream.concat(own.stream(), gone.stream()).toList());

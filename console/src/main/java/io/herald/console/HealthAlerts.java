@@ -4,8 +4,10 @@ import static io.herald.console.Paths.channel;
 import static io.herald.console.Paths.topic;
 
 import io.herald.broker.stats.UnreadableTopic;
-import io.herald.console.ClusterCounters.NodeRow;
-import io.herald.console.Nodes.Problem;
+import io.herald.http.cluster.ClusterCounters;
+import io.herald.http.cluster.ClusterCounters.NodeRow;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.DiskUsage;

@@ -2,17 +2,17 @@ package io.herald.console;
 
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.console.HealthAlerts.Alert;
-import io.herald.console.Nodes.Gathered;
-import io.herald.http.diagnosis.ChannelState;
+import io.herald.http.cluster.ClusterCounters;
+import io.herald.http.cluster.ClusterState;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Sender;
 import io.herald.http.diagnosis.ChannelWarning;
-import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.ClusterResponse;
-import io.herald.http.stats.ChannelSum;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Predicate;
 
 /**
  * The current {@link HealthAlerts}, with what one snapshot cannot show: how long each has lasted,
@@ -31,37 +31,30 @@ final class HealthMonitor {
   }
 
   private final Nodes nodes;
+  private final ClusterState state;
   private final AlertAges ages = new AlertAges();
   private final AtomicReference<CheckResult> lastCheck = new AtomicReference<>(CheckResult.NONE);
 
-  HealthMonitor(Nodes nodes) {
+  HealthMonitor(Nodes nodes, ClusterState state) {
+    this.state = state;
     this.nodes = nodes;
   }
 
   /** The alerts that the user may see. */
-  List<Alert> alerts(ClusterCounters snapshot, ClusterResponse members, ConsoleUser user) {
+  List<Alert> alerts(ClusterCounters snapshot, ClusterResponse members, Sender user) {
     Instant now = Instant.now();
-    List<ChannelWarning> warnings = ChannelWarning.of(states(snapshot, any -> true), now);
+    List<ChannelWarning> warnings = ChannelWarning.of(state.states(snapshot, any -> true), now);
     List<Alert> found = HealthAlerts.of(snapshot, members, unbalanced(user), warnings);
     return user.caller().isLimited()
         ? found
         : ages.addTo(found, now); // only an unrestricted caller sees all alerts
   }
 
-  /** The diagnoses of a channel, a topic or the cluster; an empty name selects all. */
-  List<Diagnosis> diagnoses(ClusterCounters snapshot, String topic, String channel) {
-    return Diagnosis.of(states(snapshot, row -> row.isSelectedBy(topic, channel)), Instant.now());
-  }
-
-  private List<ChannelState> states(ClusterCounters snapshot, Predicate<ChannelSum> isSelected) {
-    return snapshot.states(isSelected, nodes.names(), !nodes.hidden().isEmpty());
-  }
-
   /**
    * Periodically runs the nodes' consistency check while a page is open. Returns the latest result
    * without waiting for the next one.
    */
-  private List<String> unbalanced(ConsoleUser user) {
+  private List<String> unbalanced(Sender user) {
     CheckResult last = lastCheck.get();
     Instant now = Instant.now();
     if (last.at().isBefore(now.minus(CHECK_EVERY))

@@ -4,9 +4,12 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Problem;
+import io.herald.http.cluster.Changes;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -49,7 +52,7 @@ record MessageViews(Nodes nodes) {
   record Messages(List<JsonNode> messages, Map<String, Long> nextOffsets, List<Problem> problems) {}
 
   /** The newest messages, without consuming them. */
-  CompletionStage<Messages> newest(ConsoleUser user, String topic, long limit) {
+  CompletionStage<Messages> newest(Sender user, String topic, long limit) {
     return nodes
         .gather(user, nodes.heralds(topic), node -> newest(node, user, topic, limit))
         .thenApply(
@@ -68,7 +71,7 @@ record MessageViews(Nodes nodes) {
             });
   }
 
-  private CompletionStage<Messages> newest(Node node, ConsoleUser user, String topic, long limit) {
+  private CompletionStage<Messages> newest(Node node, Sender user, String topic, long limit) {
     String named = "topic=" + Paths.encode(topic);
     return nodes
         .get(node, user, "/topic/describe?" + named)
@@ -110,7 +113,7 @@ record MessageViews(Nodes nodes) {
     }
   }
 
-  CompletionStage<Matches> search(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Matches> search(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/message/search?order=newest&limit=" + PAGE + "&" + user.rawQuery();
     return nodes
@@ -133,7 +136,7 @@ record MessageViews(Nodes nodes) {
       Map<String, Integer> others,
       List<Problem> problems) {}
 
-  CompletionStage<Publishers> publishers(ConsoleUser user, String topic) {
+  CompletionStage<Publishers> publishers(Sender user, String topic) {
     String target = "/topic/publishers?topic=" + Paths.encode(topic);
     return nodes
         .get(nodes.receivers(topic), user, target)
@@ -146,7 +149,7 @@ record MessageViews(Nodes nodes) {
   }
 
   private CompletionStage<Publishers> publishers(
-      ConsoleUser user, String topic, Optional<TopicPublishers> traffic) {
+      Sender user, String topic, Optional<TopicPublishers> traffic) {
     String stats = "/stats?format=json&include_mem=false&topic=" + Paths.encode(topic);
     return nodes
         .get(nodes.all(), user, stats)
@@ -191,7 +194,7 @@ record MessageViews(Nodes nodes) {
   }
 
   /** One message and its timeline, from the node that stores it. */
-  CompletionStage<JsonNode> message(ConsoleUser user, QueryParameters query) {
+  CompletionStage<JsonNode> message(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String ofNode = Changes.without(user.rawQuery(), "span"); // the page adds it to every view
     return nodes.first(nodes.of(topic), user, "/message/trace?" + ofNode);
@@ -210,7 +213,7 @@ record MessageViews(Nodes nodes) {
    * Lists a channel's messages, with the parameters of {@code /channel/peek}. Here, {@code skip}
    * has each node's name and its position, as space-separated {@code NAME/NUMBERS}.
    */
-  CompletionStage<Peeked> peek(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Peeked> peek(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String filters = Changes.without(Changes.without(user.rawQuery(), "skip"), "limit");
     String target =
@@ -232,7 +235,7 @@ record MessageViews(Nodes nodes) {
   /** A channel's dead letters on all nodes, counted by reason. */
   record Reasons(@JsonUnwrapped DeadLetterReasons counts, List<Problem> problems) {}
 
-  CompletionStage<Reasons> reasons(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Reasons> reasons(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/channel/dead/reasons?" + user.rawQuery();
     return nodes
@@ -250,7 +253,7 @@ record MessageViews(Nodes nodes) {
   /** An ordered channel's busiest keys on all nodes. */
   record Keys(@JsonUnwrapped ChannelKeys listed, List<Problem> problems) {}
 
-  CompletionStage<Keys> keys(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Keys> keys(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String target = "/channel/keys?" + user.rawQuery() + "&limit=" + KEYS;
     return nodes
@@ -271,7 +274,7 @@ record MessageViews(Nodes nodes) {
   }
 
   /** Sends a query that may read many messages, and therefore has a longer timeout. */
-  private CompletionStage<JsonNode> scan(Node node, ConsoleUser user, String target) {
+  private CompletionStage<JsonNode> scan(Node node, Sender user, String target) {
     return nodes
         .ask(node, user, "GET", target, Timeouts.CLIENT_REQUEST)
         .thenApply(reply -> reply.orThrow().json());

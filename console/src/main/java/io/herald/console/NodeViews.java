@@ -8,10 +8,14 @@ import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.cluster.membership.ClusterLayout;
 import io.herald.console.AuditTrail.Action;
 import io.herald.console.AuditTrail.Entry;
-import io.herald.console.ClusterCounters.NodeRow;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Problem;
+import io.herald.http.cluster.AllNodes;
+import io.herald.http.cluster.ClusterCounters.NodeRow;
+import io.herald.http.cluster.ClusterState;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ConnectionList;
 import io.herald.http.response.GroupResponse;
@@ -41,7 +45,7 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
       List<String> alerts,
       List<Problem> problems) {}
 
-  CompletionStage<NodeList> list(ConsoleUser user, QueryParameters query) {
+  CompletionStage<NodeList> list(Sender user, QueryParameters query) {
     ClusterResponse members = state.clusterFor(user);
     return state
         .snapshot(user)
@@ -89,7 +93,7 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
     }
   }
 
-  CompletionStage<NodePage> node(ConsoleUser user, QueryParameters query) {
+  CompletionStage<NodePage> node(Sender user, QueryParameters query) {
     String name = query.require("node", "MISSING_ARG_NODE");
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     if (state.member(name).isPresent()
@@ -133,7 +137,7 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
   record Connections(@JsonUnwrapped ConnectionList list, List<Problem> problems) {}
 
   /** The busiest connections of all nodes. */
-  CompletionStage<Connections> connections(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Connections> connections(Sender user, QueryParameters query) {
     String filter = Views.filter(query);
     String topic = query.find("topic").map(name -> "&topic=" + Paths.encode(name)).orElse("");
     return nodes
@@ -175,7 +179,7 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
   record Audit(int total, List<Action> actions, List<Problem> problems) {}
 
   /** The latest changes on all nodes, newest first. */
-  CompletionStage<Audit> audit(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Audit> audit(Sender user, QueryParameters query) {
     if (user.caller().isLimited()) { // skip the query: the rejections would fill the audit log
       throw new HttpError(403, "FORBIDDEN");
     }

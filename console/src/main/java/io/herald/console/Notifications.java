@@ -13,6 +13,7 @@ import io.herald.common.http.WebClient;
 import io.herald.common.http.WebResponse;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
@@ -108,7 +109,7 @@ final class Notifications {
    *
    * @param path the node endpoint that applied the change, such as {@code channel/pause}
    */
-  void send(ConsoleUser visitor, String path, String topic, String channel, String node) {
+  void send(Sender visitor, String path, String topic, String channel, String node) {
     queue.ifPresent(
         open -> {
           Change change = change(visitor, action(path), topic, channel, node);
@@ -129,8 +130,7 @@ final class Notifications {
         : path.replaceFirst("^(topic|channel)/(\\w+)$", "$2_$1").replace('/', '_');
   }
 
-  private Change change(
-      ConsoleUser visitor, String action, String topic, String channel, String at) {
+  private Change change(Sender visitor, String action, String topic, String channel, String at) {
     HttpRequest request = visitor.request();
     String known = visitor.caller().name();
     return new Change(

@@ -13,10 +13,6 @@ import io.herald.broker.stats.Count;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.AddressRange;
 import io.herald.config.Endpoint;
-import io.herald.console.CounterPoller.Observation;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Problem;
 import io.herald.console.NsqadminResponses.Channel;
 import io.herald.console.NsqadminResponses.ChannelStats;
 import io.herald.console.NsqadminResponses.Counter;
@@ -30,6 +26,14 @@ import io.herald.console.NsqadminResponses.NodeTopics;
 import io.herald.console.NsqadminResponses.Topic;
 import io.herald.console.NsqadminResponses.TopicStats;
 import io.herald.console.NsqadminResponses.Topics;
+import io.herald.http.cluster.Changes;
+import io.herald.http.cluster.CounterPoller.Observation;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.ResponseMemory;
+import io.herald.http.cluster.Sender;
 import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
@@ -74,7 +78,6 @@ import java.util.stream.Stream;
 record NsqadminApi(
     Nodes nodes,
     Nodes.Place place,
-    CounterPoller watch,
     Changes changes,
     AdminUsers users,
     Notifications notifications,
@@ -93,7 +96,7 @@ record NsqadminApi(
    *
    * @param path relative to {@code /api/}
    */
-  CompletionStage<?> answer(ConsoleUser user, String path, QueryParameters query, byte[] body) {
+  CompletionStage<?> answer(Sender user, String path, QueryParameters query, byte[] body) {
     String[] parts = path.replaceAll("/+$", "").split("/", -1);
     String first = parts.length > 1 ? Paths.decode(parts[1]) : "";
     String second = parts.length > 2 ? Paths.decode(parts[2]) : "";
@@ -127,7 +130,7 @@ record NsqadminApi(
     };
   }
 
-  private Record topics(ConsoleUser user, QueryParameters query) {
+  private Record topics(Sender user, QueryParameters query) {
     List<Problem> silentLookups = silentLookups();
     List<String> topics = place.directory().topics().stream().filter(user::maySee).toList();
     if (!query.find("inactive").orElse("").equals("true")) {
@@ -161,14 +164,14 @@ record NsqadminApi(
     return nodes.namesWith(topic);
   }
 
-  private CompletionStage<Topic> topic(ConsoleUser user, String topic) {
+  private CompletionStage<Topic> topic(Sender user, String topic) {
     requireSight(user, topic);
     String query = "&include_clients=false&topic=" + Paths.encode(topic);
     return stats(user, known(topic), query)
         .thenApply(all -> new Topic(TopicStats.sum(topic, all(all)), warning(all.problems())));
   }
 
-  private CompletionStage<Channel> channel(ConsoleUser user, String topic, String channel) {
+  private CompletionStage<Channel> channel(Sender user, String topic, String channel) {
     requireSight(user, topic);
     String query = "&topic=" + Paths.encode(topic) + "&channel=" + Paths.encode(channel);
     return stats(user, known(topic), query)
@@ -181,7 +184,7 @@ record NsqadminApi(
             });
   }
 
-  private static void requireSight(ConsoleUser user, String topic) {
+  private static void requireSight(Sender user, String topic) {
     if (!user.maySee(topic)) {
       throw new HttpError(403, "FORBIDDEN");
     }
@@ -197,8 +200,7 @@ record NsqadminApi(
   }
 
   /** The {@code /stats} of the given nodes; fails if none responds. */
-  private CompletionStage<Gathered<Reported>> stats(
-      ConsoleUser user, Set<String> names, String query) {
+  private CompletionStage<Gathered<Reported>> stats(Sender user, Set<String> names, String query) {
     Map<String, String> hosts =
         place.directory().nodes().stream()
             .map(NodeResponse::producer)
@@ -241,7 +243,7 @@ record NsqadminApi(
             .collect(Collectors.joining("; ", prefix, ""));
   }
 
-  private List<ListedNode> listed(ConsoleUser user) {
+  private List<ListedNode> listed(Sender user) {
     var unused = silentLookups(); // fails if no nsqlookupd responds
     String self = lookupAddresses().stream().findFirst().orElse("");
     List<NodeResponse> listed = place.directory().nodes();
@@ -282,20 +284,21 @@ record NsqadminApi(
     }
   }
 
-  private CompletionStage<NodeTopics> node(ConsoleUser user, String name) {
+  private CompletionStage<NodeTopics> node(Sender user, String name) {
     user.requireAllTopics();
     nodes.named(name);
     return stats(user, Set.of(name), "").thenApply(all -> NodeTopics.of(name, all(all)));
   }
 
-  private CompletionStage<Counters> counters(ConsoleUser user) {
-    return watch
+  private CompletionStage<Counters> counters(Sender user) {
+    return changes
+        .watch()
         .observe(user)
         .thenApply(all -> orUpstreamError(all).withIncomplete(seen -> seen.now().incomplete()))
         .thenApply(all -> new Counters(counters(all, user), warning(all.problems())));
   }
 
-  private static Map<String, Counter> counters(Gathered<Observation> all, ConsoleUser user) {
+  private static Map<String, Counter> counters(Gathered<Observation> all, Sender user) {
     Map<String, Counter> counters = new TreeMap<>();
     for (Map.Entry<Node, Observation> seen : all.answers().entrySet()) {
       for (TopicPart topic : seen.getValue().now().topics()) {
@@ -313,7 +316,7 @@ record NsqadminApi(
     return counters;
   }
 
-  private static JsonNode read(ConsoleUser user, byte[] body) {
+  private static JsonNode read(Sender user, byte[] body) {
     user.memory().take(ResponseMemory.treeBytes(body));
     try {
       JsonNode json = HeraldJson.MAPPER.readTree(body);
@@ -327,7 +330,7 @@ record NsqadminApi(
   }
 
   /** Creates a topic on one node, and a channel on all nodes that have the topic. */
-  private CompletionStage<Done> create(ConsoleUser user, JsonNode body) {
+  private CompletionStage<Done> create(Sender user, JsonNode body) {
     String topic = validTopic(body);
     String channel = body.path("channel").asText("");
     if (!channel.isEmpty() && !ChannelName.isValid(channel)) {
@@ -347,7 +350,7 @@ record NsqadminApi(
     return topic;
   }
 
-  private CompletionStage<Done> act(ConsoleUser user, String topic, String channel, JsonNode body) {
+  private CompletionStage<Done> act(Sender user, String topic, String channel, JsonNode body) {
     String action = body.path("action").asText("");
     if (!ACTIONS.contains(action)) {
       throw new HttpError(400, "INVALID_ACTION");
@@ -356,7 +359,7 @@ record NsqadminApi(
     return change(user, (channel.isEmpty() ? "topic/" : "channel/") + action, topic, channel);
   }
 
-  private CompletionStage<Done> delete(ConsoleUser user, String topic, String channel) {
+  private CompletionStage<Done> delete(Sender user, String topic, String channel) {
     requireKnown(user, topic);
     return change(user, channel.isEmpty() ? "topic/delete" : "channel/delete", topic, channel);
   }
@@ -365,7 +368,7 @@ record NsqadminApi(
    * Checks that the topic exists. Does not reveal to unauthorized users whether the topic exists;
    * the route rejects and audits their change.
    */
-  private void requireKnown(ConsoleUser user, String topic) {
+  private void requireKnown(Sender user, String topic) {
     if (user.maySee(topic)) {
       known(topic);
     }
@@ -375,8 +378,7 @@ record NsqadminApi(
    * Applies a change on all affected nodes. If none has the topic or channel, the result is only a
    * warning, or no warning if the topic is just a leftover name.
    */
-  private CompletionStage<Done> change(
-      ConsoleUser user, String path, String topic, String channel) {
+  private CompletionStage<Done> change(Sender user, String path, String topic, String channel) {
     boolean isInactive = nodes.namesWith(topic).isEmpty();
     return make(user, path, topic, channel.isEmpty() ? "" : "&channel=" + Paths.encode(channel))
         .handle(
@@ -394,11 +396,11 @@ record NsqadminApi(
   }
 
   private CompletionStage<Changes.Outcome> make(
-      ConsoleUser user, String path, String topic, String more) {
+      Sender user, String path, String topic, String more) {
     String query = "topic=" + Paths.encode(topic) + more;
     HttpRequest request = user.request().withUri(Uri.create("/" + path + "?" + query));
     return changes.make(
-        new ConsoleUser(request, user.caller()),
+        new Sender(request, user.caller()),
         "POST",
         path,
         QueryParameters.parse(query),
@@ -415,7 +417,7 @@ record NsqadminApi(
    * Hides a node from consumers of a topic, and then removes the topic there, unless that would
    * remove it from all nodes.
    */
-  private CompletionStage<Done> tombstone(ConsoleUser user, String name, JsonNode body) {
+  private CompletionStage<Done> tombstone(Sender user, String name, JsonNode body) {
     String topic = validTopic(body);
     Node node = nodes.named(name);
     List<Node> topicNodes = nodes.hasOwnTopics(node) ? List.of(node) : List.of();
@@ -444,7 +446,7 @@ record NsqadminApi(
    * {@code /config/OPTION}: the settings of this node, restricted to the addresses in {@code
    * --allow-config-from-cidr}, because nsqadmin does not authenticate callers here.
    */
-  CompletionStage<HttpResponse> config(ConsoleUser user, String option, byte[] value) {
+  CompletionStage<HttpResponse> config(Sender user, String option, byte[] value) {
     boolean isNear =
         configFrom.isEmpty()
             || user.request()

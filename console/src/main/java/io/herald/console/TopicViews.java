@@ -6,18 +6,20 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.stats.Count;
 import io.herald.console.MessageViews.Messages;
 import io.herald.console.MessageViews.Publishers;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Problem;
+import io.herald.http.cluster.ClusterCounters;
+import io.herald.http.cluster.ClusterState;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.Sender;
 import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.response.HttpError;
-import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.TopicSum;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -29,12 +31,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** The data for the pages about topics and channels. */
-record TopicViews(
-    Nodes nodes,
-    ClusterState state,
-    Graphs graphs,
-    HealthMonitor health,
-    MessageViews messageViews) {
+record TopicViews(Nodes nodes, ClusterState state, Graphs graphs, MessageViews messageViews) {
+
   private static final int ROWS_MAX = Graphs.TOPICS_MAX;
   static final int ROWS_DEFAULT = 50;
   private static final int MESSAGES_MAX = 200;
@@ -76,19 +74,19 @@ record TopicViews(
    */
   private record Unseen(String topic, Set<String> nodes) {}
 
-  private List<Unseen> unseen(ClusterCounters snapshot, ConsoleUser user) {
+  private List<Unseen> unseen(ClusterCounters snapshot, Sender user) {
     Set<String> seen = snapshot.topics().stream().map(TopicSum::topic).collect(Collectors.toSet());
     Set<String> silent =
         snapshot.problems().stream()
             .filter(each -> !each.hasResponded())
             .map(Problem::node)
             .collect(Collectors.toSet());
-    silent.addAll(lost());
+    silent.addAll(state.lost());
     List<String> listed = nodes.topics();
     user.memory().take((long) listed.size() * ClusterState.ROW_BYTES);
     return listed.stream()
         .filter(topic -> !seen.contains(topic) && user.maySee(topic))
-        .map(topic -> new Unseen(topic, possibleNodes(topic)))
+        .map(topic -> new Unseen(topic, state.possibleNodes(topic)))
         .filter(topic -> silent.containsAll(topic.nodes())) // the others are new
         .filter(
             topic ->
@@ -97,22 +95,7 @@ record TopicViews(
         .toList();
   }
 
-  /**
-   * The nodes that have a topic. If the lookup service lists none, the topic may be on a lost node.
-   */
-  private Set<String> possibleNodes(String topic) {
-    Set<String> known = nodes.namesWith(topic);
-    return known.isEmpty() && nodes.haveOwnTopics() ? lost() : known;
-  }
-
-  private Set<String> lost() {
-    return state.cluster().members().stream()
-        .filter(member -> member.status().equals("lost"))
-        .map(MemberResponse::httpAddress)
-        .collect(Collectors.toSet());
-  }
-
-  CompletionStage<Topics> topics(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Topics> topics(Sender user, QueryParameters query) {
     String filter = Views.filter(query);
     Comparator<TopicSum> order =
         Optional.ofNullable(TOPIC_ORDERS.get(query.find("sort").orElse("topic")))
@@ -165,7 +148,7 @@ record TopicViews(
       List<Problem> problems) {}
 
   /** Builds a topic's page data, including its newest messages if {@code messages=N} is set. */
-  CompletionStage<TopicPage> topic(ConsoleUser user, QueryParameters query) {
+  CompletionStage<TopicPage> topic(Sender user, QueryParameters query) {
     String name = query.require("topic", "MISSING_ARG_TOPIC");
     String topic = "?topic=" + Paths.encode(name);
     CompletionStage<MetricsSeries> history =
@@ -183,9 +166,9 @@ record TopicViews(
         .thenApply(
             done -> {
               ClusterCounters snapshot = Nodes.result(seen);
-              List<Problem> problems = of(name, snapshot.problems());
+              List<Problem> problems = state.problemsOf(name, snapshot.problems());
               return new TopicPage(
-                  row(snapshot, name),
+                  state.row(snapshot, name),
                   nsqds(name),
                   snapshot.parts(name),
                   Nodes.result(history),
@@ -195,53 +178,9 @@ record TopicViews(
             });
   }
 
-  CompletionStage<Publishers> publishers(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Publishers> publishers(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     return state.snapshot(user).thenCompose(seen -> messageViews.publishers(user, topic));
-  }
-
-  private TopicSum row(ClusterCounters snapshot, String name) {
-    return snapshot.topics().stream()
-        .filter(each -> each.topic().equals(name))
-        .findFirst()
-        .orElseThrow(() -> hidden(snapshot, name, name).orElseGet(() -> missing(name)));
-  }
-
-  /** The problems that may hide part of a topic. */
-  private List<Problem> of(String topic, List<Problem> problems) {
-    Set<String> names = new HashSet<>(nodes.namesWith(topic));
-    nodes.of(topic).forEach(node -> names.add(node.name()));
-    return problems.stream()
-        .filter(each -> each.hasResponded() || names.contains(each.node()))
-        .toList();
-  }
-
-  /**
-   * The error for a topic or channel that may only seem not to exist; empty if nothing hides it.
-   */
-  private Optional<HttpError> hidden(ClusterCounters snapshot, String topic, String name) {
-    return of(topic, snapshot.problems()).stream()
-        .findFirst()
-        .map(
-            first -> {
-              String verb = nodes.namesWith(topic).contains(first.node()) ? "is" : "may be";
-              String text =
-                  first.hasResponded()
-                      ? "%s cannot be shown now; node %s reports: %s"
-                      : "%s " + verb + " on node %s, which is not responding: %s";
-              return new HttpError(
-                  502, Nodes.SILENT, text.formatted(name, first.node(), first.message()));
-            });
-  }
-
-  /** The error for a topic that no node reports, although nothing is known to hide it. */
-  private HttpError missing(String topic) {
-    String names = String.join(" or ", possibleNodes(topic));
-    if (nodes.topics().contains(topic) && !possibleNodes(topic).isEmpty()) {
-      String text = "%s may be on node %s, which is not responding or has not loaded it yet";
-      return new HttpError(502, Nodes.SILENT, text.formatted(topic, names));
-    }
-    return new HttpError(404, "TOPIC_NOT_FOUND");
   }
 
   private List<String> nsqds(String topic) {
@@ -265,7 +204,7 @@ record TopicViews(
       List<JsonNode> latencies,
       List<Problem> problems) {}
 
-  CompletionStage<ChannelPage> channel(ConsoleUser user, QueryParameters query) {
+  CompletionStage<ChannelPage> channel(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String channel = query.require("channel", "MISSING_ARG_CHANNEL");
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
@@ -287,12 +226,13 @@ record TopicViews(
               List<JsonNode> clients = clients(Nodes.result(stats), found);
               clients.sort(order(sort, isDescending));
               return new ChannelPage(
-                  row(row(snapshot, topic), channel)
+                  row(state.row(snapshot, topic), channel)
                       .orElseThrow(
                           () ->
-                              hidden(snapshot, topic, topic + "/" + channel)
+                              state
+                                  .hidden(snapshot, topic, topic + "/" + channel)
                                   .orElseGet(() -> new HttpError(404, "CHANNEL_NOT_FOUND"))),
-                  health.diagnoses(snapshot, topic, channel).stream().findFirst(),
+                  state.diagnoses(snapshot, topic, channel).stream().findFirst(),
                   Count.CHANNEL_COUNTERS.stream().map(Count::label).toList(),
                   nsqds(topic),
                   parts(snapshot, topic, channel),
@@ -300,34 +240,7 @@ record TopicViews(
                   clients.size(),
                   clients.stream().skip(offset).limit(limit).toList(),
                   latencies(Nodes.result(stats), found),
-                  of(topic, snapshot.problems()));
-            });
-  }
-
-  /** {@code GET /diagnosis} for all nodes. An unknown name is an error, not a healthy channel. */
-  CompletionStage<Diagnosis.Listing> diagnoses(ConsoleUser user) {
-    String topic = user.query().find("topic").orElse("");
-    String channel = user.query().find("channel").orElse("");
-    if (topic.isEmpty() && !channel.isEmpty()) {
-      throw HttpError.invalid("channel: must be given with a topic");
-    }
-    return state
-        .snapshot(user)
-        .thenApply(
-            snapshot -> {
-              boolean hasAll =
-                  snapshot.hasAllNodes()
-                      && nodes.hidden().isEmpty()
-                      && state.cluster().unavailableGroups().isEmpty();
-              if (hasAll && !topic.isEmpty()) {
-                TopicSum found = row(snapshot, topic);
-                if (!channel.isEmpty() && row(found, channel).isEmpty()) {
-                  throw new HttpError(404, "CHANNEL_NOT_FOUND");
-                }
-              }
-              List<Diagnosis> diagnoses = health.diagnoses(snapshot, topic, channel);
-              return new Diagnosis.Listing(
-                  diagnoses, hasAll && diagnoses.stream().allMatch(Diagnosis::isComplete));
+                  state.problemsOf(topic, snapshot.problems()));
             });
   }
 
@@ -380,7 +293,7 @@ record TopicViews(
     return query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
   }
 
-  CompletionStage<ByNode> ofEachNode(ConsoleUser user, QueryParameters query, String path) {
+  CompletionStage<ByNode> ofEachNode(Sender user, QueryParameters query, String path) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     return nodes
         .get(nodes.heralds(topic), user, path + user.rawQuery())
@@ -391,7 +304,7 @@ record TopicViews(
   record Existence(boolean exists) {}
 
   /** For the forms that create one, because the endpoints also accept one that exists. */
-  CompletionStage<Existence> exists(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Existence> exists(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     Optional<String> channel = query.find("channel");
     return nodes
@@ -412,7 +325,7 @@ record TopicViews(
             });
   }
 
-  CompletionStage<Finder.Found> find(ConsoleUser user, QueryParameters query) {
+  CompletionStage<Finder.Found> find(Sender user, QueryParameters query) {
     return state
         .snapshot(user)
         .thenCompose(

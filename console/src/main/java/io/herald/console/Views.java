@@ -5,10 +5,13 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import io.herald.broker.auth.Role;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
-import io.herald.console.ClusterCounters.NodeRow;
 import io.herald.console.HealthAlerts.Alert;
-import io.herald.console.Nodes.Problem;
-import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.cluster.ClusterCounters;
+import io.herald.http.cluster.ClusterCounters.NodeRow;
+import io.herald.http.cluster.ClusterState;
+import io.herald.http.cluster.Nodes;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.Sender;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
@@ -23,7 +26,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.Supplier;
 
 /**
  * Finds the data for a page by name, and has that of the overview. Each view is returned once, or
@@ -44,23 +46,18 @@ final class Views {
 
   /** A view; its result is a record or JSON. */
   interface View {
-    CompletionStage<?> answer(ConsoleUser user, QueryParameters query);
+    CompletionStage<?> answer(Sender user, QueryParameters query);
   }
 
-  Views(
-      HttpGate gate,
-      Nodes nodes,
-      CounterPoller poller,
-      Supplier<ClusterResponse> cluster,
-      AdminUsers users) {
+  Views(HttpGate gate, Nodes nodes, ClusterState state, AdminUsers users) {
     this.gate = gate;
     this.users = users;
     this.nodes = nodes;
     this.messageViews = new MessageViews(nodes);
     this.graphs = new Graphs(nodes);
-    this.health = new HealthMonitor(nodes);
-    this.state = new ClusterState(poller, cluster);
-    this.topicViews = new TopicViews(nodes, state, graphs, health, messageViews);
+    this.health = new HealthMonitor(nodes, state);
+    this.state = state;
+    this.topicViews = new TopicViews(nodes, state, graphs, messageViews);
     this.nodeViews = new NodeViews(nodes, state, graphs);
   }
 
@@ -149,7 +146,7 @@ final class Views {
       Map<String, String> names,
       String version) {}
 
-  private CompletionStage<Me> me(ConsoleUser user, QueryParameters query) {
+  private CompletionStage<Me> me(Sender user, QueryParameters query) {
     return completedFuture(
         new Me(
             user.caller().name(),
@@ -216,7 +213,7 @@ final class Views {
       MetricsSeries history,
       List<Problem> problems) {}
 
-  private CompletionStage<Overview> overview(ConsoleUser user, QueryParameters query) {
+  private CompletionStage<Overview> overview(Sender user, QueryParameters query) {
     ClusterResponse members = state.clusterFor(user);
     return state
         .snapshot(user)
@@ -253,9 +250,5 @@ final class Views {
                 topic -> -topic.publishedPerSecond() - topic.finishedPerSecond()))
         .limit(BUSIEST)
         .toList();
-  }
-
-  CompletionStage<Diagnosis.Listing> diagnoses(ConsoleUser user) {
-    return topicViews.diagnoses(user);
   }
 }

@@ -6,6 +6,7 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
+import io.herald.http.cluster.ResponseMemory;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;

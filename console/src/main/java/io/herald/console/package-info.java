@@ -10,6 +10,8 @@
  *                         └─► NsqadminApi ──────────┴─► HTTP of the other nodes, nsqds included
  * </pre>
  *
+ * <p>{@code Nodes}, {@code Changes} and the counters are in {@link io.herald.http.cluster}.
+ *
  * <p>The console itself has no permissions. Every query and change is sent with the user's
  * credentials to the nodes' endpoints, which authorize it and write the audit log.
  */

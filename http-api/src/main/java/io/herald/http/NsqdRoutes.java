@@ -409,7 +409,7 @@ public final class NsqdRoutes implements HttpSite {
             exchange.account());
   }
 
-  /** Diagnoses this node's parts of the channels. The console's {@code AllNodes} covers all. */
+  /** Diagnoses this node's parts of the channels. {@code AllNodes} covers all. */
   private CompletionStage<Diagnosis.Listing> diagnose(Exchange exchange) {
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
     StatsView view = StatsView.of(broker.stats(), exchange.query(), caller);

@@ -7,16 +7,21 @@ import io.herald.broker.Broker;
 import io.herald.broker.auth.Authenticator;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.ServerTls;
+import io.herald.broker.tls.TrustedClient;
+import io.herald.common.http.WebClient;
+import io.herald.common.http.WebClient.Servers;
 import io.herald.config.Endpoint;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Settings;
-import io.herald.console.AllNodes;
 import io.herald.console.ConsoleSite;
 import io.herald.http.LookupRoutes;
 import io.herald.http.NodeInfo;
 import io.herald.http.NodeStatus;
 import io.herald.http.NsqdRoutes;
 import io.herald.http.ProbeRoutes;
+import io.herald.http.cluster.AllNodes;
+import io.herald.http.cluster.Forwarding;
+import io.herald.http.cluster.Nodes;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.FastPath;
@@ -94,22 +99,41 @@ final class HttpEndpoints {
     HttpGate lookupGate = lookupGate(registry);
     Lazy<RouteTable> nsqlookupd =
         new Lazy<>(() -> new LookupRoutes(runtime, lookupGate, registry, status).withTopics(nsqd));
-    Lazy<ConsoleSite> site =
+    HttpSite lookups = HttpSite.lazy(nsqlookupd::get);
+    Lazy<AllNodes> cluster =
         new Lazy<>(
             () ->
-                new ConsoleSite(
+                AllNodes.of(
                     runtime,
                     gate,
                     settings,
-                    broker,
-                    registry,
-                    self,
-                    status::cluster,
-                    own::routes,
-                    nsqlookupd,
-                    () -> tls.map(ServerTls::client).orElseGet(withoutCertificate)));
-    HttpSite lookups = HttpSite.lazy(nsqlookupd::get);
-    nsqd = AllNodes.besides(withLookup(own, lookups), site, topic -> runsElsewhere(broker, topic));
+                    new Nodes.Place(
+                        Optional.of(self),
+                        own,
+                        lookups,
+                        new Forwarding(List.of(own::routes, nsqlookupd)),
+                        registry,
+                        status::cluster,
+                        settings.store().store()::isShared),
+                    Optional.of(broker),
+                    client(Servers.NODES)));
+    nsqd =
+        AllNodes.besides(withLookup(own, lookups), cluster, topic -> runsElsewhere(broker, topic));
+    openPorts(own, nsqlookupd, lookups);
+    openConsole(
+        HttpSite.lazy(
+            () ->
+                new ConsoleSite(
+                    runtime, gate, settings, cluster.get(), client(Servers.CONFIGURED))));
+  }
+
+  private Supplier<WebClient> client(Servers servers) {
+    Supplier<ClientTls> trust = () -> tls.map(ServerTls::client).orElseGet(withoutCertificate);
+    return new TrustedClient(trust, servers, Nodes.SHORT_TIMEOUT, runtime.executor());
+  }
+
+  private void openPorts(NsqdRoutes own, Supplier<RouteTable> nsqlookupd, HttpSite lookups)
+      throws Exception {
     Optional<Endpoint> httpsAddress = settings.http().httpsAddress();
     if (HttpPort.NSQD_TLS.requirements(settings).isOpen() && httpsAddress.isPresent()) {
       https = open(HttpPort.NSQD_TLS, httpsAddress.get(), nsqd);
@@ -122,7 +146,6 @@ final class HttpEndpoints {
     if (lookupAddress.isPresent()) {
       lookup = open(HttpPort.LOOKUP, lookupAddress.get(), lookups);
     }
-    openConsole(request -> site.get().handle(request));
   }
 
   private void startServer(Broker broker) {

@@ -1,4 +1,4 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -6,9 +6,9 @@ import akka.http.javadsl.model.HttpResponse;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Reply;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Reply;
 import io.herald.http.response.Responses;
 import java.util.List;
 import java.util.Map;
@@ -38,7 +38,7 @@ final class LeaderStats {
    * Adds the leaders' statistics to this node's response. Fails with 502 if no leader responds,
    * because a missing topic would look deleted.
    */
-  static CompletionStage<HttpResponse> add(Nodes nodes, ConsoleUser user, Reply own) {
+  static CompletionStage<HttpResponse> add(Nodes nodes, Sender user, Reply own) {
     Set<String> leaders = nodes.namesWith(user.query().find("topic").orElseThrow());
     List<Node> asked = // the registry may not list a new topic yet
         nodes.heralds().stream()

@@ -1,15 +1,15 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import static io.herald.broker.stats.Count.*;
 
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.UnreadableTopic;
 import io.herald.config.Secrets;
-import io.herald.console.CounterPoller.Observation;
-import io.herald.console.NodeCounters.Disk;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Problem;
+import io.herald.http.cluster.CounterPoller.Observation;
+import io.herald.http.cluster.NodeCounters.Disk;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.ChannelState.Coverage;
 import io.herald.http.stats.ChannelSum;
@@ -30,7 +30,7 @@ import java.util.function.ToDoubleFunction;
  * @param parts each node's part of the topics, by node name
  * @param problems the nodes that did not respond, or that know of missing topics
  */
-record ClusterCounters(
+public record ClusterCounters(
     List<TopicSum> topics,
     Map<String, List<TopicSum>> parts,
     List<NodeRow> nodes,
@@ -41,7 +41,7 @@ record ClusterCounters(
    *
    * @param connections those of publishers and consumers; negative if unknown
    */
-  record NodeRow(
+  public record NodeRow(
       String node,
       boolean isSelf,
       boolean isHerald,
@@ -96,7 +96,7 @@ record ClusterCounters(
    *
    * @param isLimited whether there may be such topics, which a node's errors could name
    */
-  static ClusterCounters of(
+  public static ClusterCounters of(
       Gathered<Observation> gathered, Predicate<String> maySee, boolean isLimited) {
     Map<String, List<TopicSum>> parts = new LinkedHashMap<>();
     List<NodeRow> nodes = new ArrayList<>();
@@ -121,7 +121,7 @@ record ClusterCounters(
   }
 
   /** Each node's part of a topic, by the node's name. */
-  Map<String, TopicSum> parts(String topic) {
+  public Map<String, TopicSum> parts(String topic) {
     Map<String, TopicSum> byNode = new LinkedHashMap<>();
     parts.forEach(
         (node, topics) ->
@@ -142,7 +142,7 @@ record ClusterCounters(
    * @param names the display names of the nodes, by address
    * @param isOneNode whether the console cannot query the other nodes
    */
-  List<ChannelState> states(
+  public List<ChannelState> states(
       Predicate<ChannelSum> isSelected, Map<String, String> names, boolean isOneNode) {
     Coverage coverage = Coverage.of(isOneNode, hasAllNodes());
     List<ChannelState> states = new ArrayList<>();
@@ -157,7 +157,7 @@ record ClusterCounters(
   }
 
   /** The sum of the nodes' rates. */
-  double total(ToDoubleFunction<NodeRow> rate) {
+  public double total(ToDoubleFunction<NodeRow> rate) {
     return nodes.isEmpty() ? Rates.UNKNOWN : Rates.sum(nodes, rate);
   }
 }

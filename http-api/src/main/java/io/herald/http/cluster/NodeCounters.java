@@ -1,4 +1,4 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import io.herald.broker.Broker;
 import io.herald.broker.stats.BrokerStats;
@@ -20,7 +20,7 @@ import java.util.Optional;
  * @param incomplete why topics may be missing; empty if none are
  * @param unreadable the topics that the node cannot read, or not all channels of
  */
-record NodeCounters(
+public record NodeCounters(
     String version,
     String health,
     long startTime,
@@ -31,7 +31,7 @@ record NodeCounters(
     List<String> certificateWarnings,
     String incomplete,
     List<UnreadableTopic> unreadable) {
-  NodeCounters {
+  public NodeCounters {
     version = version == null ? "" : version;
     archiveError = archiveError == null ? "" : archiveError;
     certificateWarnings = certificateWarnings == null ? List.of() : certificateWarnings;
@@ -56,12 +56,12 @@ record NodeCounters(
   }
 
   /** The connections of publishers and consumers; null from an nsqd or an older release. */
-  record Connections(Long clients) {}
+  public record Connections(Long clients) {}
 
   /** The disk of the data directory; 0 if unknown. */
-  record Disk(long freeBytes, long minFreeBytes) {}
+  public record Disk(long freeBytes, long minFreeBytes) {}
 
-  static NodeCounters of(Broker broker) {
+  public static NodeCounters of(Broker broker) {
     String incomplete = broker.incompleteReason(Optional.empty()).orElse("");
     BrokerStats stats = broker.stats();
     DiskStats disk = stats.disk();

@@ -1,4 +1,4 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.stream.Collectors.groupingBy;
@@ -15,6 +15,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.cluster.runtime.HeapBudget;
+import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
@@ -53,12 +54,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The nodes that the console shows: this one, the other nodes of the cluster, and registered nsqds.
- * Sends them nsqd HTTP API requests; requests to this node bypass the network.
+ * The nodes that a request can reach: this one, the other nodes of the cluster, and registered
+ * nsqds. Sends them nsqd HTTP API requests; requests to this node bypass the network.
  */
-final class Nodes {
+public final class Nodes {
   /** The timeout for queries. A node that takes longer is reported as not responding. */
-  static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
+  public static final Duration SHORT_TIMEOUT = Duration.ofSeconds(3);
 
   /**
    * How long an unresponsive node is skipped, so that it does not delay results from the others.
@@ -66,7 +67,7 @@ final class Nodes {
   private static final Duration SILENT_FOR = Duration.ofSeconds(10);
 
   /** The error code for a node that is not responding. */
-  static final String SILENT = "NODE_UNAVAILABLE";
+  public static final String SILENT = "NODE_UNAVAILABLE";
 
   /** The code for a node that has responded, but knows that topics may be missing. */
   static final String INCOMPLETE = "INCOMPLETE";
@@ -105,7 +106,7 @@ final class Nodes {
   /** When a node stopped responding, on the monotonic clock, and why. */
   private record Silence(long sinceNanos, HttpError reason) {
     boolean isYoungerThan(Duration age) {
-      return System.nanoTime() - sinceNanos < age.toNanos();
+      return NodeClock.monotonicNanos() - sinceNanos < age.toNanos();
     }
   }
 
@@ -116,33 +117,33 @@ final class Nodes {
    * @param isHerald whether it belongs to the cluster; otherwise it is an nsqd
    * @param version the NSQ version that it implements
    */
-  record Node(
+  public record Node(
       String name, String host, int httpPort, String version, boolean isSelf, boolean isHerald) {
 
     /** Sets the {@code node} field of an object from this node's response to the node's name. */
-    JsonNode mark(JsonNode answered) {
+    public JsonNode mark(JsonNode answered) {
       return answered instanceof ObjectNode fields ? fields.put("node", name) : answered;
     }
   }
 
   /** A node's response. Its body is charged to the request's memory, or rejected with an error. */
-  record Reply(int status, byte[] body, ResponseMemory memory) {
-    Reply {
+  public record Reply(int status, byte[] body, ResponseMemory memory) {
+    public Reply {
       memory.take(body.length);
     }
 
     /** Wraps an in-memory error response from this node. */
-    static Reply of(akka.http.javadsl.model.HttpResponse error, ResponseMemory memory) {
+    public static Reply of(akka.http.javadsl.model.HttpResponse error, ResponseMemory memory) {
       HttpEntity.Strict body = (HttpEntity.Strict) error.entity();
       return new Reply(error.status().intValue(), body.getData().toArray(), memory);
     }
 
-    boolean isOk() {
+    public boolean isOk() {
       return status >= 200 && status < 300;
     }
 
     /** The body as JSON, or as a string if it is not JSON. */
-    JsonNode json() {
+    public JsonNode json() {
       memory.take(ResponseMemory.treeBytes(body));
       try {
         return HeraldJson.MAPPER.readTree(body);
@@ -152,7 +153,7 @@ final class Nodes {
     }
 
     /** Returns this reply, or throws the node's error. */
-    Reply orThrow() {
+    public Reply orThrow() {
       if (isOk()) {
         return this;
       }
@@ -163,16 +164,16 @@ final class Nodes {
   }
 
   /** The error of one node, in Herald's error format. */
-  record Problem(String node, String code, String message, @JsonIgnore int status) {
-    Problem(String node, String code, String message) {
+  public record Problem(String node, String code, String message, @JsonIgnore int status) {
+    public Problem(String node, String code, String message) {
       this(node, code, message, 502);
     }
 
-    Problem(String node, HttpError error) {
+    public Problem(String node, HttpError error) {
       this(node, error.bareCode(), error.sentence(), error.status());
     }
 
-    boolean isNotFound() {
+    public boolean isNotFound() {
       return status == 404;
     }
 
@@ -182,12 +183,12 @@ final class Nodes {
     }
 
     /** A node that is not responding. */
-    Problem(String node, String message) {
+    public Problem(String node, String message) {
       this(node, SILENT, message);
     }
 
     /** Whether the node has responded, so that the problem is about what it could not report. */
-    boolean hasResponded() {
+    public boolean hasResponded() {
       return code.equals(INCOMPLETE);
     }
   }
@@ -197,16 +198,16 @@ final class Nodes {
    *
    * @param problems the nodes that did not respond
    */
-  record Gathered<A>(Map<Node, A> answers, List<Problem> problems) {
+  public record Gathered<A>(Map<Node, A> answers, List<Problem> problems) {
     /** The responses by node name. */
-    Map<String, A> byName() {
+    public Map<String, A> byName() {
       Map<String, A> byName = new TreeMap<>();
       answers.forEach((node, answer) -> byName.put(node.name(), answer));
       return byName;
     }
 
     /** Adds a problem for each response that knows why it is incomplete; "" means no reason. */
-    Gathered<A> withIncomplete(Function<A, String> reasonOf) {
+    public Gathered<A> withIncomplete(Function<A, String> reasonOf) {
       List<Problem> all = new ArrayList<>(problems);
       answers.forEach(
           (node, answer) -> {
@@ -222,7 +223,7 @@ final class Nodes {
      * Returns these responses, or throws an error if there are none. It is a 404 only if no node
      * can have the subject.
      */
-    Gathered<A> orThrow() {
+    public Gathered<A> orThrow() {
       if (!answers.isEmpty() || problems.isEmpty()) {
         return this;
       }
@@ -239,7 +240,7 @@ final class Nodes {
   }
 
   /** The elements of a list in all responses, each with the node that sent it. */
-  static List<JsonNode> elements(Gathered<JsonNode> gathered, String pointer) {
+  public static List<JsonNode> elements(Gathered<JsonNode> gathered, String pointer) {
     List<JsonNode> all = new ArrayList<>();
     gathered
         .answers()
@@ -248,17 +249,16 @@ final class Nodes {
   }
 
   /**
-   * The node that a console belongs to, and the services that it queries.
+   * This node, and the services that it queries.
    *
-   * @param self the console's node, whose ports are known only after binding; empty for a
-   *     standalone console
+   * @param self this node, whose ports are known only after binding; empty for a standalone console
    * @param own that node's nsqd endpoints
    * @param lookups the endpoints that accept directory changes
    * @param forwarding authorizes requests to other nodes
    * @param cluster the Herald nodes
    * @param isStoreShared whether every Herald node can serve all topics
    */
-  record Place(
+  public record Place(
       Optional<Supplier<ProducerInfo>> self,
       HttpSite own,
       HttpSite lookups,
@@ -271,7 +271,7 @@ final class Nodes {
    * Creates the list.
    *
    * @param isAlone whether only this node can be queried, because users authenticate with client
-   *     certificates, which the console cannot forward
+   *     certificates, which a node cannot forward
    */
   Nodes(
       HttpRuntime runtime,
@@ -289,8 +289,12 @@ final class Nodes {
         new HeapBudget("nsqds", runtime.memory().bytesMax() / (place.self().isPresent() ? 4 : 1));
   }
 
+  public Place place() {
+    return place;
+  }
+
   /** The HTTP threads, with slow work charged to the user. */
-  QueryTime.Account account(ConsoleUser user) {
+  public QueryTime.Account account(Sender user) {
     return user.account(runtime);
   }
 
@@ -298,7 +302,7 @@ final class Nodes {
    * The node that handles requests for a shared store and for unknown names: this node, or the
    * first one that a standalone console has discovered.
    */
-  Node self() {
+  public Node self() {
     if (place.self().isEmpty()) {
       List<Node> others = all();
       if (others.isEmpty()) {
@@ -318,7 +322,7 @@ final class Nodes {
   }
 
   /** The name of a registered node. */
-  static String name(ProducerInfo node) {
+  public static String name(ProducerInfo node) {
     return name(node.broadcastAddress(), node.httpPort());
   }
 
@@ -327,12 +331,12 @@ final class Nodes {
   }
 
   /** The names of the cluster's nodes, by address. */
-  Map<String, String> names() {
+  public Map<String, String> names() {
     return names(place.cluster().get().members());
   }
 
   /** The unique {@code --node-name}s of members, by address. */
-  static Map<String, String> names(List<MemberResponse> members) {
+  public static Map<String, String> names(List<MemberResponse> members) {
     Map<String, Long> uses =
         members.stream().collect(groupingBy(MemberResponse::name, Collectors.counting()));
     return members.stream()
@@ -341,7 +345,7 @@ final class Nodes {
   }
 
   /** The other nodes, if they cannot be queried. */
-  List<Problem> hidden() {
+  public List<Problem> hidden() {
     String self = self().name();
     return !isAlone
         ? List.of()
@@ -359,7 +363,7 @@ final class Nodes {
    * Adds the members of a shared store's cluster that are down, and so were not asked. Their topics
    * fail over, but their clients and audit logs do not.
    */
-  List<Problem> withAbsent(List<Problem> problems) {
+  public List<Problem> withAbsent(List<Problem> problems) {
     Set<String> asked = all().stream().map(Node::name).collect(toSet());
     Stream<Problem> absent =
         place.cluster().get().members().stream()
@@ -373,12 +377,12 @@ final class Nodes {
     return Stream.concat(problems.stream(), absent).toList();
   }
 
-  <A> Gathered<A> withAbsent(Gathered<A> gathered) {
+  public <A> Gathered<A> withAbsent(Gathered<A> gathered) {
     return new Gathered<>(gathered.answers(), withAbsent(gathered.problems()));
   }
 
   /** All nodes that can be queried, this one first. */
-  List<Node> all() {
+  public List<Node> all() {
     Map<String, Node> byName = new LinkedHashMap<>();
     if (place.self().isPresent()) {
       Node first = self();
@@ -429,7 +433,7 @@ final class Nodes {
   }
 
   /** The node with this name, or 404. */
-  Node named(String name) {
+  public Node named(String name) {
     return all().stream()
         .filter(node -> node.name().equals(name))
         .findFirst()
@@ -444,7 +448,7 @@ final class Nodes {
    * The nodes to query or change for a topic: the ones that have or may have it, or only this node
    * if the store is shared.
    */
-  List<Node> of(String topic) {
+  public List<Node> of(String topic) {
     Set<String> names = namesWith(topic);
     List<Node> nodes =
         all().stream()
@@ -457,29 +461,29 @@ final class Nodes {
   }
 
   /** All Herald nodes that can be queried. */
-  List<Node> heralds() {
+  public List<Node> heralds() {
     return all().stream().filter(Node::isHerald).toList();
   }
 
   /** The Herald nodes that can serve a topic; nsqds cannot show their messages. */
-  List<Node> heralds(String topic) {
+  public List<Node> heralds(String topic) {
     return of(topic).stream().filter(Node::isHerald).toList();
   }
 
   /** The Herald nodes that can receive publishes for a topic. */
-  List<Node> receivers(String topic) {
+  public List<Node> receivers(String topic) {
     return haveOwnTopics() ? heralds(topic) : heralds();
   }
 
   /**
    * The names of all known topics, including topics on nodes that are unresponsive or have left.
    */
-  List<String> topics() {
+  public List<String> topics() {
     return place.directory().topics();
   }
 
   /** The names of the nodes that have a topic, or a part of it. */
-  Set<String> namesWith(String topic) {
+  public Set<String> namesWith(String topic) {
     return place
         .directory()
         .lookup(topic)
@@ -488,12 +492,12 @@ final class Nodes {
   }
 
   /** Whether each node stores its own topics, instead of sharing a store. */
-  boolean haveOwnTopics() {
+  public boolean haveOwnTopics() {
     return !place.isStoreShared().getAsBoolean();
   }
 
   /** Whether changing a topic on this node leaves the other nodes unaffected. */
-  boolean hasOwnTopics(Node node) {
+  public boolean hasOwnTopics(Node node) {
     return haveOwnTopics() || !node.isHerald();
   }
 
@@ -506,8 +510,8 @@ final class Nodes {
   }
 
   /** Queries several nodes concurrently; the stage never fails. */
-  <A> CompletionStage<Gathered<A>> gather(
-      ConsoleUser user, Collection<Node> nodes, Function<Node, CompletionStage<A>> call) {
+  public <A> CompletionStage<Gathered<A>> gather(
+      Sender user, Collection<Node> nodes, Function<Node, CompletionStage<A>> call) {
     Map<Node, CompletableFuture<A>> asked = new LinkedHashMap<>();
     nodes.forEach(
         node -> asked.put(node, CompletableFuture.completedFuture(node).thenCompose(call)));
@@ -529,7 +533,7 @@ final class Nodes {
             account(user));
   }
 
-  static CompletableFuture<Void> all(Collection<? extends CompletionStage<?>> stages) {
+  public static CompletableFuture<Void> all(Collection<? extends CompletionStage<?>> stages) {
     return CompletableFuture.allOf(
         stages.stream()
             .map(CompletionStage::toCompletableFuture)
@@ -537,7 +541,7 @@ final class Nodes {
   }
 
   /** The elements of all lists, in order. */
-  static <T> CompletionStage<List<T>> joined(List<CompletionStage<List<T>>> lists) {
+  public static <T> CompletionStage<List<T>> joined(List<CompletionStage<List<T>>> lists) {
     return all(lists)
         .thenApply(
             done ->
@@ -551,12 +555,13 @@ final class Nodes {
   }
 
   /** GETs an nsqd API endpoint; an error response fails the stage. */
-  CompletionStage<JsonNode> get(Node node, ConsoleUser user, String target) {
+  public CompletionStage<JsonNode> get(Node node, Sender user, String target) {
     return ask(node, user, "GET", target, SHORT_TIMEOUT).thenApply(reply -> reply.orThrow().json());
   }
 
   /** GETs an endpoint from several nodes; the stage never fails. */
-  CompletionStage<Gathered<JsonNode>> get(Collection<Node> nodes, ConsoleUser user, String target) {
+  public CompletionStage<Gathered<JsonNode>> get(
+      Collection<Node> nodes, Sender user, String target) {
     return gather(user, nodes, node -> get(node, user, target));
   }
 
@@ -564,7 +569,7 @@ final class Nodes {
    * The first successful response. If there is none, fails, preferring to report unresponsive
    * nodes.
    */
-  CompletionStage<JsonNode> first(List<Node> of, ConsoleUser user, String target) {
+  public CompletionStage<JsonNode> first(List<Node> of, Sender user, String target) {
     CompletionStage<JsonNode> answer = getNaming(of.get(0), user, target);
     for (Node next : of.subList(1, of.size())) {
       answer =
@@ -581,7 +586,7 @@ final class Nodes {
   /**
    * Like {@link #get}, but the response, or the error if there is none, includes the node's name.
    */
-  private CompletionStage<JsonNode> getNaming(Node node, ConsoleUser user, String target) {
+  private CompletionStage<JsonNode> getNaming(Node node, Sender user, String target) {
     return get(node, user, target)
         .thenApply(node::mark)
         .exceptionallyCompose(
@@ -593,7 +598,7 @@ final class Nodes {
   }
 
   /** The error for data that can only be on an unresponsive node. */
-  static HttpError silent(Problem of) {
+  public static HttpError silent(Problem of) {
     return new HttpError(
         502,
         SILENT,
@@ -604,14 +609,14 @@ final class Nodes {
     return HttpError.of(failure).code().equals(SILENT);
   }
 
-  CompletionStage<Reply> ask(
-      Node node, ConsoleUser user, String method, String target, Duration timeout) {
+  public CompletionStage<Reply> ask(
+      Node node, Sender user, String method, String target, Duration timeout) {
     return ask(node, user, method, target, new byte[0], timeout);
   }
 
   /** Sends a request on the user's behalf, if authorized; fails if there is no usable response. */
-  CompletionStage<Reply> ask(
-      Node node, ConsoleUser user, String method, String target, byte[] body, Duration timeout) {
+  public CompletionStage<Reply> ask(
+      Node node, Sender user, String method, String target, byte[] body, Duration timeout) {
     if (node.isSelf()) {
       return ask(place.own(), user.ask(method, target, body));
     }
@@ -628,7 +633,7 @@ final class Nodes {
   }
 
   /**
-   * Restricts a statistics request to the node's own partitions, because the console sums the
+   * Restricts a statistics request to the node's own partitions, because the caller sums the
    * results of all nodes.
    */
   private static String ownShare(String target) {
@@ -639,14 +644,15 @@ final class Nodes {
   }
 
   /** Passes a request to this node's endpoints. */
-  CompletionStage<Reply> ask(HttpSite site, HttpRequest request) {
+  public CompletionStage<Reply> ask(HttpSite site, HttpRequest request) {
     return site.handle(request).thenCompose(answer -> read(ResponseMemory.of(request), answer));
   }
 
   /**
    * Reads a response. Rejects a streamed response, such as a backup, because it has no size limit.
    */
-  CompletionStage<Reply> read(ResponseMemory memory, akka.http.javadsl.model.HttpResponse answer) {
+  public CompletionStage<Reply> read(
+      ResponseMemory memory, akka.http.javadsl.model.HttpResponse answer) {
     if (!(answer.entity() instanceof HttpEntity.Strict whole)) {
       answer.entity().getDataBytes().runWith(Sink.cancelled(), runtime.materializer());
       return CompletableFuture.failedStage(
@@ -658,7 +664,7 @@ final class Nodes {
   }
 
   private CompletionStage<Reply> askOther(
-      Node node, ConsoleUser user, String method, String target, byte[] body, Duration timeout) {
+      Node node, Sender user, String method, String target, byte[] body, Duration timeout) {
     forgetIfMany();
     Silence silence = silent.get(node.name());
     if (silence != null && silence.isYoungerThan(SILENT_FOR) && timeout.equals(SHORT_TIMEOUT)) {
@@ -688,7 +694,7 @@ final class Nodes {
    * The user's credentials, sent only to nodes of this cluster. Anyone who can reach port 4160 can
    * register as an nsqd, and nsqds need no tokens.
    */
-  String credentials(Node node, ConsoleUser user) {
+  public String credentials(Node node, Sender user) {
     return isMember(node) ? user.forwardedCredentials() : "";
   }
 
@@ -697,7 +703,7 @@ final class Nodes {
   }
 
   /** The headers from which a node learns the user's rights. */
-  private Map<String, String> headers(Node node, ConsoleUser user) {
+  private Map<String, String> headers(Node node, Sender user) {
     Map<String, String> headers =
         new TreeMap<>(gate.headersToForward(user.caller(), isMember(node)));
     if (!credentials(node, user).isEmpty()) {
@@ -711,7 +717,7 @@ final class Nodes {
    * that credentials never cross the network in the clear by mistake. A node is also probed before
    * a slow request, so that a user does not wait a minute for a node that is down.
    */
-  private CompletionStage<Integer> httpsPort(Node node, ConsoleUser user, Duration limit) {
+  private CompletionStage<Integer> httpsPort(Node node, Sender user, Duration limit) {
     Integer known = httpsPorts.get(node.name());
     int port = known == null ? 0 : known;
     if (limit.equals(SHORT_TIMEOUT) && (known != null || !isMember(node))) {
@@ -732,7 +738,7 @@ final class Nodes {
 
   private CompletionStage<Reply> send(
       Node node,
-      ConsoleUser user,
+      Sender user,
       int httpsPort,
       String target,
       Map<String, String> credentials,
@@ -757,7 +763,7 @@ final class Nodes {
               }
               httpsPorts.remove(node.name()); // it may have restarted
               HttpError reason = reason(cause, timeout);
-              silent.put(node.name(), new Silence(System.nanoTime(), reason));
+              silent.put(node.name(), new Silence(NodeClock.monotonicNanos(), reason));
               throw reason;
             },
             account(user));
@@ -832,7 +838,7 @@ final class Nodes {
   }
 
   /** The result of a stage that has completed. */
-  static <T> T result(CompletionStage<T> answer) {
+  public static <T> T result(CompletionStage<T> answer) {
     return answer.toCompletableFuture().join();
   }
 }

@@ -1,11 +1,11 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpRequest;
 import org.junit.jupiter.api.Test;
 
-class ConsoleUserTest {
+class SenderTest {
   /** Without --auth, the header is unused and must not fail the requests to other nodes. */
   @Test
   void onlyAsciiCredentialsAreForwarded() {
@@ -14,7 +14,7 @@ class ConsoleUserTest {
   }
 
   private static String forwarded(String token) {
-    HttpRequest request = ConsoleUser.withToken(HttpRequest.create("/"), token);
-    return new ConsoleUser(request, null).forwardedCredentials();
+    HttpRequest request = Sender.withToken(HttpRequest.create("/"), token);
+    return new Sender(request, null).forwardedCredentials();
   }
 }

@@ -1,18 +1,19 @@
-package io.herald.console;
+package io.herald.http.cluster;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.seek.Undo;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Problem;
-import io.herald.console.Nodes.Reply;
-import io.herald.http.response.ClusterResponse;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.cluster.Nodes.Reply;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
-import io.herald.http.server.HttpSite;
+import java.net.URLEncoder;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,16 +23,13 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Applies changes for a console user by calling the endpoints of all affected nodes on the user's
- * behalf.
+ * Applies changes for a user by calling the endpoints of all affected nodes on the user's behalf.
  */
-record Changes(
-    Nodes nodes, CounterPoller watch, HttpSite lookup, Supplier<ClusterResponse> cluster) {
+public record Changes(Nodes nodes, CounterPoller watch) {
   /** The path prefix of node settings, which are changed on all nodes unless one is specified. */
   static final String CONFIG = "config/";
 
@@ -87,7 +85,7 @@ record Changes(
    * The outcome of a change. Success on one node is enough, because the others may not have the
    * topic or channel.
    */
-  record Outcome(Map<String, JsonNode> answers, List<Problem> problems) {
+  public record Outcome(Map<String, JsonNode> answers, List<Problem> problems) {
     /** A text field of the answers that have it, by node. */
     Map<String, String> texts(String field) {
       Map<String, String> texts = new TreeMap<>();
@@ -102,8 +100,8 @@ record Changes(
    *
    * @param path the endpoint path, without the leading slash
    */
-  CompletionStage<Outcome> make(
-      ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
+  public CompletionStage<Outcome> make(
+      Sender user, String method, String path, QueryParameters query, byte[] body) {
     CompletionStage<Outcome> change =
         path.equals("connection/close") && method.equals("POST")
             ? close(user, query)
@@ -112,7 +110,7 @@ record Changes(
   }
 
   /** Closes a connection on the specified node, or on whichever node has it. */
-  private CompletionStage<Outcome> close(ConsoleUser user, QueryParameters query) {
+  private CompletionStage<Outcome> close(Sender user, QueryParameters query) {
     String target = "/connection/close?" + without(user.rawQuery(), "node");
     Optional<Node> named = query.find("node").map(nodes::named);
     if (named.isPresent() && !named.get().isHerald()) { // it would not check the caller's topics
@@ -125,7 +123,7 @@ record Changes(
   }
 
   private CompletionStage<Outcome> ask(
-      ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
+      Sender user, String method, String path, QueryParameters query, byte[] body) {
     String raw = user.rawQuery();
     String target = "/" + path + "?" + raw;
     if (path.equals("cluster/recover") && nodes.isStandalone()) { // not once per nsqlookupd
@@ -147,7 +145,7 @@ record Changes(
 
   /** Applies a change to a topic or to one of its channels. */
   private CompletionStage<Outcome> changeTopic(
-      ConsoleUser user, String method, String path, QueryParameters query, byte[] body) {
+      Sender user, String method, String path, QueryParameters query, byte[] body) {
     String raw = user.rawQuery();
     String target = "/" + path + "?" + raw;
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
@@ -162,7 +160,7 @@ record Changes(
     if (path.equals("topic/delete") || path.equals("channel/delete")) {
       // The registry goes first, so that it stops sending consumers to a node that is deleting.
       return nodes
-          .ask(lookup, user.ask(method, target, body))
+          .ask(nodes.place().lookups(), user.ask(method, target, body))
           .thenCompose(done -> all(topicNodes, user, method, target, body));
     }
     if (path.equals("channel/seek") || path.equals("channel/create")) {
@@ -182,7 +180,9 @@ record Changes(
     List<Node> one = List.of(firstResponsive(topicNodes));
     if (nodes.isStandalone() && path.equals("topic/create")) { // so that it is listed immediately
       return nodes
-          .ask(lookup, user.ask(method, "/topic/create?topic=" + Paths.encode(topic), body))
+          .ask(
+              nodes.place().lookups(),
+              user.ask(method, "/topic/create?topic=" + URLEncoder.encode(topic, UTF_8), body))
           .thenCompose(done -> all(one, user, method, target, body));
     }
     return all(one, user, method, target, body);
@@ -193,12 +193,13 @@ record Changes(
   }
 
   private CompletionStage<Outcome> inRegistry(
-      ConsoleUser user, String method, String target, byte[] body) {
-    return one(user, nodes.self(), nodes.ask(lookup, user.ask(method, target, body)));
+      Sender user, String method, String target, byte[] body) {
+    return one(
+        user, nodes.self(), nodes.ask(nodes.place().lookups(), user.ask(method, target, body)));
   }
 
   private CompletionStage<Outcome> all(
-      List<Node> of, ConsoleUser user, String method, String target, byte[] body) {
+      List<Node> of, Sender user, String method, String target, byte[] body) {
     return nodes
         .gather(
             user, of, node -> nodes.ask(node, user, method, target, body, Timeouts.CLIENT_REQUEST))
@@ -207,7 +208,7 @@ record Changes(
 
   /** Changes settings on all nodes, or on none if any of them asks for a confirmation. */
   private CompletionStage<Outcome> configure(
-      List<Node> topicNodes, ConsoleUser user, String method, String path, byte[] body) {
+      List<Node> topicNodes, Sender user, String method, String path, byte[] body) {
     String raw = user.rawQuery();
     String target = "/" + path + "?" + without(raw, "dry_run");
     if (topicNodes.size() == 1
@@ -227,7 +228,7 @@ record Changes(
    * starts after the target time seeks to its beginning, unless that is true of all nodes.
    */
   private CompletionStage<Outcome> seek(
-      List<Node> topicNodes, ConsoleUser user, String path, String position) {
+      List<Node> topicNodes, Sender user, String path, String position) {
     String raw = user.rawQuery();
     QueryParameters query = QueryParameters.parse(raw);
     if (topicNodes.size() == 1
@@ -256,7 +257,7 @@ record Changes(
   }
 
   private CompletionStage<Outcome> seek(
-      List<Node> topicNodes, ConsoleUser user, String path, String position, String query) {
+      List<Node> topicNodes, Sender user, String path, String position, String query) {
     String fromOldest = without(query, position) + "&" + position + "=beginning";
     return gather(topicNodes, user, "/" + path + "?" + query)
         .thenCompose(
@@ -274,7 +275,7 @@ record Changes(
         .thenApply(Changes::outcome);
   }
 
-  private CompletionStage<Gathered<Reply>> gather(List<Node> of, ConsoleUser user, String target) {
+  private CompletionStage<Gathered<Reply>> gather(List<Node> of, Sender user, String target) {
     return nodes.gather(
         user, of, node -> nodes.ask(node, user, "POST", target, Timeouts.CLIENT_REQUEST));
   }
@@ -296,7 +297,7 @@ record Changes(
   }
 
   /** Classifies the nodes' responses; fails if all are errors. */
-  static Outcome outcome(Gathered<Reply> gathered) {
+  public static Outcome outcome(Gathered<Reply> gathered) {
     Map<String, JsonNode> answers = new TreeMap<>();
     List<Problem> problems = new ArrayList<>(gathered.problems());
     HttpError error = null;
@@ -320,19 +321,20 @@ record Changes(
     return new Outcome(answers, problems);
   }
 
-  private CompletionStage<Outcome> one(ConsoleUser user, Node node, CompletionStage<Reply> reply) {
+  private CompletionStage<Outcome> one(Sender user, Node node, CompletionStage<Reply> reply) {
     return nodes.gather(user, List.of(node), any -> reply).thenApply(Changes::outcome);
   }
 
   /** Drains a node through its lookup port, or through its HTTP port if it has none. */
-  private CompletionStage<Outcome> drain(ConsoleUser user, String name, String query) {
+  private CompletionStage<Outcome> drain(Sender user, String name, String query) {
     Node node = nodes.named(name);
     String target = "/cluster/drain?" + query;
     if (node.isSelf()) {
-      return one(user, node, nodes.ask(lookup, user.ask("POST", target, new byte[0])));
+      return one(
+          user, node, nodes.ask(nodes.place().lookups(), user.ask("POST", target, new byte[0])));
     }
     Endpoint port =
-        cluster.get().members().stream()
+        nodes.place().cluster().get().members().stream()
             .filter(member -> member.httpAddress().equals(name) && node.isHerald())
             .map(member -> member.lookupHttpAddress().isEmpty() ? name : member.lookupHttpAddress())
             .map(Endpoint::parse)
@@ -344,7 +346,7 @@ record Changes(
   }
 
   /** Removes a parameter from a raw query. */
-  static String without(String query, String parameter) {
+  public static String without(String query, String parameter) {
     return Stream.of(query.split("&", -1))
         .filter(pair -> !pair.startsWith(parameter + "="))
         .collect(Collectors.joining("&"));

@@ -1,11 +1,12 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import io.herald.broker.Broker;
 import io.herald.broker.auth.BearerToken;
 import io.herald.broker.auth.Caller;
 import io.herald.cluster.runtime.HeapBudget;
-import io.herald.console.Nodes.Gathered;
-import io.herald.console.Nodes.Node;
+import io.herald.cluster.runtime.NodeClock;
+import io.herald.http.cluster.Nodes.Gathered;
+import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import java.io.IOException;
@@ -21,7 +22,7 @@ import java.util.function.Predicate;
  * Reads the nodes' counters at most once a second, however many pages are open, and retains older
  * readings to compute rates.
  */
-final class CounterPoller {
+public final class CounterPoller {
   private static final long FRESH_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   /**
@@ -98,7 +99,7 @@ final class CounterPoller {
    *
    * @param seconds the time between the two readings; 0 if there is no older reading
    */
-  record Observation(NodeCounters now, NodeCounters before, double seconds) {}
+  public record Observation(NodeCounters now, NodeCounters before, double seconds) {}
 
   CounterPoller(Nodes nodes, Optional<Broker> broker) {
     this.nodes = nodes;
@@ -106,8 +107,8 @@ final class CounterPoller {
   }
 
   /** Reads the counters of all nodes; the stage never fails. */
-  CompletionStage<Gathered<Observation>> observe(ConsoleUser user) {
-    long now = System.nanoTime();
+  public CompletionStage<Gathered<Observation>> observe(Sender user) {
+    long now = NodeClock.monotonicNanos();
     synchronized (seen) {
       boolean isFull = seen.size() > SEEN_MAX;
       Predicate<Seen> isOld = old -> isFull || now - old.askedNanos > FORGOTTEN_NANOS;
@@ -118,19 +119,19 @@ final class CounterPoller {
   }
 
   /** Drops the latest readings, so that the next viewer sees recent changes. */
-  void expire() {
+  public void expire() {
     synchronized (seen) {
       seen.values().forEach(known -> known.newest = null);
     }
   }
 
-  private CompletionStage<Observation> observe(Node node, ConsoleUser user) {
+  private CompletionStage<Observation> observe(Node node, Sender user) {
     Key key =
         node.isSelf()
             ? new Key(node.name(), Caller.ANONYMOUS, "")
             : new Key(
                 node.name(), user.caller(), BearerToken.hashText(nodes.credentials(node, user)));
-    long now = System.nanoTime();
+    long now = NodeClock.monotonicNanos();
     CompletableFuture<Moment> answer;
     synchronized (seen) {
       Seen known = seen.computeIfAbsent(key, any -> new Seen());
@@ -152,7 +153,7 @@ final class CounterPoller {
         });
   }
 
-  private CompletionStage<Moment> ask(Node node, ConsoleUser user) {
+  private CompletionStage<Moment> ask(Node node, Sender user) {
     if (node.isSelf()) {
       Broker own = broker.orElseThrow();
       return own.counted(Optional.empty()).thenApplyAsync(done -> own(own), nodes.account(user));
@@ -163,7 +164,7 @@ final class CounterPoller {
   }
 
   private static Moment own(Broker broker) {
-    return new Moment(NodeCounters.of(broker), System.nanoTime(), 0);
+    return new Moment(NodeCounters.of(broker), NodeClock.monotonicNanos(), 0);
   }
 
   private static Moment moment(Node node, Nodes.Reply reply) {
@@ -193,7 +194,7 @@ final class CounterPoller {
                 .sum()
             + nodeCounters.incomplete().length();
     reply.memory().take(bytes);
-    return new Moment(nodeCounters, System.nanoTime(), bytes);
+    return new Moment(nodeCounters, NodeClock.monotonicNanos(), bytes);
   }
 
   private static NodeCounters read(byte[] json) {

@@ -1,4 +1,4 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

@@ -1,4 +1,4 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.HttpRequest;
@@ -13,7 +13,7 @@ import java.util.function.Function;
  * Anyone who can reach port 4160 can register as a node, and can therefore control the number, size
  * and content of these responses. Thread-safe.
  */
-final class ResponseMemory implements AutoCloseable {
+public final class ResponseMemory implements AutoCloseable {
   static final AttributeKey<ResponseMemory> OF_REQUEST =
       AttributeKey.create("response memory", ResponseMemory.class);
 
@@ -49,7 +49,7 @@ final class ResponseMemory implements AutoCloseable {
    *
    * @param limited the share of the budget, which must be the same in all calls
    */
-  synchronized ResponseMemory within(HeapBudget limited) {
+  public synchronized ResponseMemory within(HeapBudget limited) {
     if (inShare == null) {
       inShare = new ResponseMemory(budget, limited);
       if (isClosed) {
@@ -69,19 +69,19 @@ final class ResponseMemory implements AutoCloseable {
   }
 
   /** The account of a request that was passed through {@link #during}. */
-  static ResponseMemory of(HttpRequest request) {
+  public static ResponseMemory of(HttpRequest request) {
     return request.getAttribute(OF_REQUEST).orElseThrow();
   }
 
   /** The largest response that is read from another server. */
-  static long bodyBytesMax(HeapBudget budget) {
+  public static long bodyBytesMax(HeapBudget budget) {
     return budget.bytesMax() / 8;
   }
 
   /**
    * Estimates the heap used by parsed JSON; {@code [{},{}]} is far larger as a tree than as text.
    */
-  static long treeBytes(byte[] json) {
+  public static long treeBytes(byte[] json) {
     long escapes = count(json, '<') + count(json, '>') + count(json, '&');
     return containers(json) * CONTAINER_BYTES
         + count(json, ',') * ELEMENT_BYTES
@@ -90,7 +90,7 @@ final class ResponseMemory implements AutoCloseable {
   }
 
   /** An upper bound on the number of values in JSON. */
-  static long elements(byte[] json) {
+  public static long elements(byte[] json) {
     return containers(json) + count(json, ',');
   }
 
@@ -111,7 +111,7 @@ final class ResponseMemory implements AutoCloseable {
    *
    * @throws HttpError 503 if there is not enough
    */
-  synchronized void take(long more) {
+  public synchronized void take(long more) {
     if (bytes + more <= HeapBudget.BLOCK_BYTES) {
       add(more); // a small response may confirm a change, which must not appear to have failed
     } else if (bytes + more > budget.bytesMax() / 4 * 3 || !tryTake(more)) {
@@ -142,7 +142,7 @@ final class ResponseMemory implements AutoCloseable {
   }
 
   /** An empty account in the same budget, for memory that is needed for a shorter time. */
-  ResponseMemory another() {
+  public ResponseMemory another() {
     return new ResponseMemory(budget);
   }
 

@@ -1,4 +1,4 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
 import akka.http.javadsl.model.AttributeKey;
 import akka.http.javadsl.model.AttributeKeys;
@@ -17,49 +17,34 @@ import io.herald.http.route.QueryParameters;
 import io.herald.http.server.HttpConnection;
 import io.herald.http.server.HttpRuntime;
 import io.herald.http.server.QueryTime;
-import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The sender of a request to the console, with the credentials for requests to nodes.
+ * The sender of a request that involves several nodes, with the credentials for them.
  *
- * @param request the user's request, with the login token in its Authorization header
+ * @param request the user's request, with any token in its Authorization header
  */
-record ConsoleUser(HttpRequest request, Caller caller) {
+public record Sender(HttpRequest request, Caller caller) {
   private static final String AUTHORIZATION = "authorization";
   private static final Pattern CANCELABLE =
       Pattern.compile("/(m?pub|pub_ext|channel/(receive|redrive))\\?");
 
-  /**
-   * Authenticates the sender of a request; 401 if unknown. A login session takes precedence over
-   * the Authorization header, which may be meant for a proxy. The session of a removed caller ends.
-   */
-  static ConsoleUser of(HttpRequest request, HttpGate gate, Sessions sessions) {
-    Optional<String> token = sessions.token(request);
-    try {
-      return of(token.map(each -> withToken(request, each)).orElse(request), gate);
-    } catch (HttpError unknown) {
-      sessions.end(request);
-      throw unknown;
-    }
-  }
-
-  /** Authenticates a request without login sessions, for API clients. */
-  static ConsoleUser of(HttpRequest request, HttpGate gate) {
+  /** Authenticates the sender of a request; 401 if unknown. */
+  public static Sender of(HttpRequest request, HttpGate gate) {
     return gate.callerOf(request)
-        .map(caller -> new ConsoleUser(request, caller))
+        .map(caller -> new Sender(request, caller))
         .orElseThrow(() -> HttpGate.unauthenticated(request));
   }
 
   /** A copy of the request with this token replacing the original one. */
-  static HttpRequest withToken(HttpRequest request, String token) {
+  public static HttpRequest withToken(HttpRequest request, String token) {
     return request
         .removeHeader(AUTHORIZATION)
         .addHeader(RawHeader.create("Authorization", "Bearer " + token));
   }
 
   /** The {@code Authorization} header; empty if there is none. */
-  String credentials() {
+  public String credentials() {
     return request.getHeader(AUTHORIZATION).map(HttpHeader::value).orElse("");
   }
 
@@ -69,17 +54,17 @@ record ConsoleUser(HttpRequest request, Caller caller) {
   }
 
   /** The account that node responses for this user are charged to. */
-  ResponseMemory memory() {
+  public ResponseMemory memory() {
     return ResponseMemory.of(request);
   }
 
   /** Signals that the user has left. */
-  Cancellation cancellation() {
+  public Cancellation cancellation() {
     return request.getAttribute(HttpConnection.CANCELLATION).orElse(Cancellation.NONE);
   }
 
   /** The same for a request to a node, except for changes, which must reach all nodes. */
-  Cancellation cancellation(String method, String target) {
+  public Cancellation cancellation(String method, String target) {
     boolean isQuery = method.equals("GET") && request.method().value().equals("GET");
     return isQuery || CANCELABLE.matcher(target).lookingAt() ? cancellation() : Cancellation.NONE;
   }
@@ -87,32 +72,32 @@ record ConsoleUser(HttpRequest request, Caller caller) {
   /**
    * This user, for work that continues after the user has left, because others share its result.
    */
-  ConsoleUser detached() {
-    return new ConsoleUser(request.removeAttribute(HttpConnection.CANCELLATION), caller);
+  public Sender detached() {
+    return new Sender(request.removeAttribute(HttpConnection.CANCELLATION), caller);
   }
 
   /** The request's parameters as they were sent. */
-  String rawQuery() {
+  public String rawQuery() {
     return request.getUri().rawQueryString().orElse("");
   }
 
-  QueryTime.Account account(HttpRuntime runtime) {
+  public QueryTime.Account account(HttpRuntime runtime) {
     return runtime.queryTime().of(caller.name(), request);
   }
 
-  QueryParameters query() {
+  public QueryParameters query() {
     return QueryParameters.parse(rawQuery());
   }
 
   /** Fails with 403 unless the user has this role for some topic. */
-  void require(Role role) {
+  public void require(Role role) {
     if (!caller.may(role)) {
       throw new HttpError(403, "FORBIDDEN");
     }
   }
 
   /** Fails with 403 unless the user may monitor all topics. */
-  void requireAllTopics() {
+  public void requireAllTopics() {
     require(Role.MONITOR);
     if (caller.isLimited()) {
       throw new HttpError(403, "FORBIDDEN");
@@ -120,16 +105,16 @@ record ConsoleUser(HttpRequest request, Caller caller) {
   }
 
   /** Whether the user may read the messages of the topics that it may see. */
-  boolean mayRead() {
+  public boolean mayRead() {
     return caller.may(Role.READ);
   }
 
-  boolean maySee(String topic) {
+  public boolean maySee(String topic) {
     return caller.may(Role.MONITOR) && caller.mayUse(topic);
   }
 
   /** Builds a request from the same caller to one of this node's endpoints. */
-  HttpRequest ask(String method, String target, byte[] body) {
+  public HttpRequest ask(String method, String target, byte[] body) {
     HttpRequest ask =
         HttpRequest.create(target)
             .withMethod(HttpMethods.lookup(method).orElseThrow())

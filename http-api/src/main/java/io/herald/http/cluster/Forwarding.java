@@ -1,5 +1,6 @@
-package io.herald.console;
+package io.herald.http.cluster;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.http.javadsl.model.HttpRequest;
@@ -9,12 +10,13 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.broker.auth.Caller;
 import io.herald.config.Secrets;
-import io.herald.console.Nodes.Node;
-import io.herald.console.Nodes.Reply;
+import io.herald.http.cluster.Nodes.Node;
+import io.herald.http.cluster.Nodes.Reply;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.RouteTable;
+import java.net.URLEncoder;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -27,7 +29,7 @@ import java.util.function.Supplier;
  *
  * @param tables this node's routes; empty for a standalone console, which has no access rules
  */
-record Forwarding(List<Supplier<RouteTable>> tables) {
+public record Forwarding(List<Supplier<RouteTable>> tables) {
   private static final int OUTCOME_UNKNOWN = 504;
 
   private static final List<String> OF_CONSUMER =
@@ -41,7 +43,7 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
    */
   CompletionStage<Reply> forward(
       Node node,
-      ConsoleUser user,
+      Sender user,
       String method,
       String target,
       byte[] body,
@@ -66,7 +68,8 @@ record Forwarding(List<Supplier<RouteTable>> tables) {
         .whenComplete(
             (reply, failure) -> {
               if (!node.isHerald()) {
-                String addressed = target.replace("?", "?node=" + Paths.encode(node.name()) + "&");
+                String addressed =
+                    target.replace("?", "?node=" + URLEncoder.encode(node.name(), UTF_8) + "&");
                 int status = failure == null ? reply.status() : OUTCOME_UNKNOWN;
                 routes.get().auditForwarded(user.ask(method, addressed, body), caller, status);
               }
