@@ -79,7 +79,7 @@ final class Compaction {
 
   /** Abandons a failed or interrupted compaction, so that its partial output is deleted. */
   void cleanUp() {
-    if (!isBusy() && log.manifest().isCompacting() && !log.isManifestWriting()) {
+    if (!isBusy() && log.manifest().isCompacting() && !log.manifest.isWriting()) {
       log.persist(
           List.of(new CarryOverStarted(0)), () -> {}, () -> {}); // on failure, retried next time
     }
@@ -156,18 +156,16 @@ final class Compaction {
   }
 
   private <T> void when(CompletionStage<T> stage, Consumer<T> next) {
-    context.pipeToSelf(
+    log.whenIfEver(
         stage,
-        (result, failure) ->
-            new TopicPartition.Resumed(
-                () -> {
-                  if (failure == null) {
-                    next.accept(result);
-                  } else {
-                    logFailure(failure);
-                    end();
-                  }
-                }));
+        (result, failure) -> {
+          if (failure == null) {
+            next.accept(result);
+          } else {
+            logFailure(failure);
+            end();
+          }
+        });
   }
 
   /** Logs a failed compaction. Retries are frequent, so only the first failure is a warning. */
@@ -271,12 +269,12 @@ final class Compaction {
 
   /** The current state of the new segment; null after a failure. */
   private static SegmentState stateIn(Object reply) {
-    if (reply instanceof TopicPartition.SegmentRecovered recovered) {
+    if (reply instanceof LogSegment.SegmentRecovered recovered) {
       return recovered.state();
     } else if (reply instanceof ChunkRead read) {
       return read.state();
     }
-    return reply instanceof TopicPartition.SegmentWritten written ? written.state() : null;
+    return reply instanceof LogSegment.SegmentWritten written ? written.state() : null;
   }
 
   private void replace(Segment old, long number, SegmentState state, NeededReader reader) {

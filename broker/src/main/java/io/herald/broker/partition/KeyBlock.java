@@ -42,7 +42,7 @@ final class KeyBlock {
     this.ended = ended;
     Consumer<EventKeeper.Reply<PublishKeysKept>> replies =
         EventKeeper.replies(
-            log.context, reply -> new TopicPartition.Resumed(() -> handle(reply, replied)));
+            log.context, reply -> new PartitionLog.Resumed(() -> handle(reply, replied)));
     keeper =
         log.context.spawnAnonymous(
             EventKeeper.<PublishKeysKept, PublishKeysKept>durable(

@@ -264,7 +264,7 @@ final class LogCleaner {
           } else {
             purged.completeExceptionally(failure);
           }
-          return new TopicPartition.Resumed(() -> segmentPurged(segment, failure == null));
+          return new PartitionLog.Resumed(() -> segmentPurged(segment, failure == null));
         });
   }
 
@@ -301,11 +301,15 @@ final class LogCleaner {
             .limit(PURGES_MAX)
             .map(this::purge)
             .toArray(CompletableFuture<?>[]::new);
-    context.pipeToSelf(
+    log.whenIfEver(
         CompletableFuture.allOf(purges),
-        (done, failure) ->
-            new TopicPartition.Resumed(
-                failure == null ? next : () -> purgeAgain(persistenceIds, purged, failure)));
+        (done, failure) -> {
+          if (failure == null) {
+            next.run();
+          } else {
+            retry(persistenceIds.get(0), failure, () -> purge(persistenceIds, purged));
+          }
+        });
   }
 
   /**
@@ -317,15 +321,11 @@ final class LogCleaner {
     return shared.purge().purge(persistenceId).toCompletableFuture();
   }
 
-  private void purgeAgain(List<String> persistenceIds, Runnable purged, Throwable failure) {
-    retry(persistenceIds.get(0), failure, () -> purge(persistenceIds, purged));
-  }
-
   /** Logs that a step in deleting the partition has failed, and repeats it later. */
   void retry(String persistenceId, Throwable failure, Runnable again) {
     LeadershipLostException.check(log.leaderEpoch);
     Throwable reason = failure.getCause() == null ? failure : failure.getCause();
     StoreErrorLog.report(persistenceId, "could not be deleted: " + reason.getMessage());
-    context.scheduleOnce(PURGE_AGAIN_AFTER, context.getSelf(), new TopicPartition.Resumed(again));
+    log.after(PURGE_AGAIN_AFTER, again);
   }
 }

@@ -16,7 +16,7 @@ import akka.persistence.typed.javadsl.EventHandler;
 import akka.persistence.typed.javadsl.EventSourcedBehavior;
 import akka.persistence.typed.javadsl.RetentionCriteria;
 import akka.persistence.typed.javadsl.SignalHandler;
-import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.PartitionProtocol.Command;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.common.format.LaterFormatException;
 import io.herald.persistence.PersistencePlugins;
@@ -41,6 +41,22 @@ final class LogSegment
   /** Stores batches atomically. */
   record Write(List<MessagesAppended> events) {}
 
+  /**
+   * The stored state of the open segment; sent at startup, and again after a failed write.
+   *
+   * @param lastSequenceNr sequence number of the newest event, even if it is unreadable
+   */
+  record SegmentRecovered(SegmentState state, long lastSequenceNr) implements Command {}
+
+  /** The batch is durable. */
+  record SegmentWritten(SegmentState state) implements Command {}
+
+  /** The batch may or may not be stored. {@link SegmentRecovered} follows when writes resume. */
+  record SegmentWriteFailed(String reason) implements Command {}
+
+  /** Sent after each failed attempt to read the segment, until {@link SegmentRecovered} is sent. */
+  record SegmentUnreadable(String reason) implements Command {}
+
   /** Suspends a failed actor until its parent stops it. Logs the failure only at debug level. */
   private static final BackoffSupervisorStrategy WAIT_FOR_STOP =
       SupervisorStrategy.restartWithBackoff(Duration.ofDays(1), Duration.ofDays(1), 0)
@@ -48,7 +64,7 @@ final class LogSegment
 
   private final ActorContext<Write> context;
   private final PersistencePlugins plugins;
-  private final ActorRef<PartitionProtocol.Command> partition;
+  private final ActorRef<Command> partition;
   private boolean isRecovered;
   private boolean hasFailed;
 
@@ -56,7 +72,7 @@ final class LogSegment
       ActorContext<Write> context,
       String persistenceId,
       PersistencePlugins plugins,
-      ActorRef<PartitionProtocol.Command> partition) {
+      ActorRef<Command> partition) {
     super(PersistenceId.ofUniqueId(persistenceId), WAIT_FOR_STOP);
     this.context = context;
     this.plugins = plugins;
@@ -64,9 +80,7 @@ final class LogSegment
   }
 
   static Behavior<Write> create(
-      String persistenceId,
-      PersistencePlugins plugins,
-      ActorRef<PartitionProtocol.Command> partition) {
+      String persistenceId, PersistencePlugins plugins, ActorRef<Command> partition) {
     Behavior<Write> segment =
         Behaviors.setup(context -> new LogSegment(context, persistenceId, plugins, partition));
     // The supervisor built into Akka Persistence misses some failures, such as an event
@@ -123,7 +137,7 @@ final class LogSegment
     return (state, write) ->
         Effect()
             .persist(write.events())
-            .thenRun(changed -> partition.tell(new TopicPartition.SegmentWritten(changed)));
+            .thenRun(changed -> partition.tell(new SegmentWritten(changed)));
   }
 
   private void failed(String reason) {
@@ -132,10 +146,10 @@ final class LogSegment
     }
     hasFailed = true;
     if (isRecovered) {
-      partition.tell(new TopicPartition.SegmentWriteFailed(reason));
+      partition.tell(new SegmentWriteFailed(reason));
     } else {
       StoreErrorLog.report(persistenceId().id(), "cannot be read: " + reason);
-      partition.tell(new TopicPartition.SegmentUnreadable(reason));
+      partition.tell(new SegmentUnreadable(reason));
     }
   }
 
@@ -146,6 +160,6 @@ final class LogSegment
 
   private void recovered(SegmentState state) {
     isRecovered = true;
-    partition.tell(new TopicPartition.SegmentRecovered(state, lastSequenceNumber(context)));
+    partition.tell(new SegmentRecovered(state, lastSequenceNumber(context)));
   }
 }

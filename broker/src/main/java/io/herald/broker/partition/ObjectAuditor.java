@@ -91,8 +91,7 @@ final class ObjectAuditor {
             result.complete(run.findings());
           }
         };
-    var timer =
-        log.context.scheduleOnce(limit, log.context.getSelf(), new TopicPartition.Resumed(late));
+    var timer = log.after(limit, late);
     return result.whenComplete((audit, failure) -> timer.cancel());
   }
 

@@ -18,22 +18,31 @@ import java.util.function.Predicate;
 
 /** Tracks which partitions of this node are in use, and which are passivated. Thread-safe. */
 public final class PartitionActivity {
+  /** A running partition. Its methods are thread-safe. */
+  interface Running {
+    /** The time since a client used it; Long.MAX_VALUE if none has. */
+    long unusedMillis();
+
+    /** Whether it has been unused for this long, and was not found busy in the last few seconds. */
+    boolean isCandidate(Duration unused);
+  }
+
   private record Unused(String topic, long millis) {}
 
   /** If any of these changes, every passivated partition is checked for work again. */
   private record Conditions(int clockSteps, StoreSettings settings, int archiveId) {}
 
-  private final Map<Passivation, TopicOrPartition> running = new ConcurrentHashMap<>();
+  private final Map<Running, TopicOrPartition> running = new ConcurrentHashMap<>();
   private final Map<TopicOrPartition, IdlePartition> idle = new ConcurrentHashMap<>();
   private final Set<TopicOrPartition> withSpace = ConcurrentHashMap.newKeySet();
   private final AtomicLong earliestDueMillis = new AtomicLong(); // no idle partition is due earlier
   private volatile Conditions scanned;
 
-  void started(TopicOrPartition key, Passivation partition) {
+  void started(TopicOrPartition key, Running partition) {
     running.put(partition, key);
   }
 
-  void stopped(Passivation partition) {
+  void stopped(Running partition) {
     running.remove(partition);
   }
 

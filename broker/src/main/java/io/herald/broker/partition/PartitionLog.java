@@ -1,6 +1,7 @@
 package io.herald.broker.partition;
 
 import akka.Done;
+import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
@@ -17,9 +18,9 @@ import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.keeper.StoreErrorLog;
-import io.herald.broker.partition.TopicPartition.SegmentRecovered;
-import io.herald.broker.partition.TopicPartition.SegmentWriteFailed;
-import io.herald.broker.partition.TopicPartition.SegmentWritten;
+import io.herald.broker.partition.LogSegment.SegmentRecovered;
+import io.herald.broker.partition.LogSegment.SegmentWriteFailed;
+import io.herald.broker.partition.LogSegment.SegmentWritten;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.cluster.leadership.LeaderEpoch;
@@ -67,6 +68,9 @@ import java.util.stream.LongStream;
  * through Akka Persistence costs more than writing it.
  */
 final class PartitionLog {
+  /** Runs a callback on the partition's actor. */
+  record Resumed(Runnable next) implements PartitionProtocol.Command {}
+
   /**
    * When to snapshot the manifest. More deduplication keys mean more frequent snapshots: sealing a
    * segment writes all keys to the manifest again, and only a snapshot frees the older copies.
@@ -94,13 +98,13 @@ final class PartitionLog {
   private final TailCache cache;
   final StoredKeys keys;
   final StoredMarks marks;
-  final AppendRules appendRules;
+
   private final LogCleaner cleaner;
   private final Tiering tiering;
   final SegmentAuditor auditor = new SegmentAuditor(this);
   private volatile ManifestState latest; // the manifest, for readers on other threads
   private final DiskReserve reserve;
-  private final EventWriter writer; // null if the store has none
+  final EventWriter writer; // null if the store has none
 
   // Recomputed when the settings or the manifest change, because every batch needs these values.
   private SegmentPlanner.Rules rules;
@@ -190,7 +194,7 @@ final class PartitionLog {
     this.keys = new StoredKeys(this, keyWindow);
     this.marks = new StoredMarks(this);
     this.topicState = topic;
-    this.appendRules = new AppendRules(this);
+
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
@@ -353,8 +357,7 @@ final class PartitionLog {
             startSegmentActor();
           }
         };
-    context.scheduleOnce(
-        BACKOFF.delay(recoveryRetries++), context.getSelf(), new TopicPartition.Resumed(recover));
+    after(BACKOFF.delay(recoveryRetries++), recover);
   }
 
   /**
@@ -684,8 +687,12 @@ final class PartitionLog {
 
   /** Like {@link #when}, but does not keep the partition running. */
   <T> void whenIfEver(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
-    context.pipeToSelf(
-        stage, (value, failure) -> new TopicPartition.Resumed(() -> next.accept(value, failure)));
+    context.pipeToSelf(stage, (value, failure) -> new Resumed(() -> next.accept(value, failure)));
+  }
+
+  /** Runs {@code next} in the partition's actor after a delay. */
+  Cancellable after(Duration delay, Runnable next) {
+    return context.scheduleOnce(delay, context.getSelf(), new Resumed(next));
   }
 
   /** Whether the log has no work in progress, so that the partition may be passivated. */
@@ -747,10 +754,6 @@ final class PartitionLog {
   /** Whether no write is in progress. */
   boolean isIdle() {
     return writing == null;
-  }
-
-  boolean isManifestWriting() {
-    return manifest.isWriting();
   }
 
   /** Whether writes are impossible until the store can be read again. */
@@ -1048,25 +1051,17 @@ final class PartitionLog {
     cachedSinceHousekeeping = false;
   }
 
-  /** Deletes all data: segments, the given cursors, and finally the manifest that lists them. */
-  void purge(TopicState topic, List<String> cursors, ActorRef<Done> replyTo) {
+  /** Stops for good, so that the data can be deleted. */
+  void close() {
     cache.clear();
     latest = ManifestState.EMPTY; // a read in progress must not report the segments as missing
     isDown = true;
     segmentId = null;
     stopSegmentActor();
     manifest.stopKeeper();
-    if (isEphemeral) {
-      replyTo.tell(Done.getInstance());
-      return;
-    }
-    List<String> listed = new ArrayList<>(cursors);
-    listed.addAll(marks.blocks.persistenceIds());
-    listed.addAll(keys.persistenceIds());
-    new PartitionPurge(this, writer, replyTo).start(listed, hasSiblings(topic));
   }
 
-  private static boolean hasSiblings(TopicState topic) {
+  static boolean hasSiblings(TopicState topic) {
     return topic.spec().indexes().length > 1;
   }
 }

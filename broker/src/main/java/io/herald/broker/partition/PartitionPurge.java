@@ -3,26 +3,33 @@ package io.herald.broker.partition;
 import akka.Done;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.archive.Tombstones;
-import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.Segment;
+import io.herald.persistence.topic.TopicState;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Deletes the stored data of a partition whose log has stopped. The manifest goes last, because it
- * lists the rest. Part of the actor {@link TopicPartition}.
- *
- * @param writer null if the store has none
+ * Deletes the stored data of a partition whose writes have ended. The manifest goes last, because
+ * it lists the rest. Part of the actor {@link TopicPartition}.
  */
-record PartitionPurge(PartitionLog log, EventWriter writer, ActorRef<Done> replyTo) {
+record PartitionPurge(PartitionLog log, ActorRef<Done> replyTo) {
 
-  /** Deletes the segments, and the other logs that are {@code listed}. */
-  void start(List<String> listed, boolean hasSiblings) {
+  /** Closes the log, and deletes its segments and these other logs. */
+  void start(TopicState topic, List<String> others) {
+    log.close();
+    if (log.id.topic().isEphemeral()) {
+      replyTo.tell(Done.getInstance());
+      return;
+    }
+    List<String> listed = new ArrayList<>(others);
+    listed.addAll(log.marks.blocks.persistenceIds());
+    listed.addAll(log.keys.persistenceIds());
     Stream.concat(log.manifest().segments().stream(), log.manifest().replaced().stream())
         .forEach(each -> listed.add(log.id.segmentPersistenceId(each.number())));
-    if (log.isShared() && writer != null && hasSiblings) {
+    if (log.isShared() && log.writer != null && PartitionLog.hasSiblings(topic)) {
       // Write a tombstone (deletion marker), in case the Raft groups of the topic's other
       // partitions lose the record of this deletion.
       writeTombstone(() -> log.cleaner().purge(listed, () -> purgeManifest(true)));
@@ -39,13 +46,13 @@ record PartitionPurge(PartitionLog log, EventWriter writer, ActorRef<Done> reply
         log.shared.archive().isConfigured()
             ? log.manifest().everSealedBytes() > 0
             : log.manifest().segments().stream().anyMatch(Segment::isArchived);
-    if (writer == null || !mayHaveObjects) {
+    if (log.writer == null || !mayHaveObjects) {
       log.cleaner().purge(own, reply);
     } else if (!hasTombstone) {
       writeTombstone(() -> purgeManifest(true));
     } else {
       untilStored(
-          writer::sync, // make the tombstone durable before deleting archived objects
+          log.writer::sync, // make the tombstone durable before deleting archived objects
           () -> {
             var unused =
                 Tombstones.deleteObjects(log.shared.archive(), log.id); // retried periodically
@@ -55,7 +62,7 @@ record PartitionPurge(PartitionLog log, EventWriter writer, ActorRef<Done> reply
   }
 
   private void writeTombstone(Runnable next) {
-    untilStored(() -> Tombstones.write(log.id, writer, log.shared.purge()), next);
+    untilStored(() -> Tombstones.write(log.id, log.writer, log.shared.purge()), next);
   }
 
   private void untilStored(Supplier<CompletionStage<Done>> step, Runnable next) {

@@ -64,7 +64,7 @@ final class PartitionSchedules {
   private final PartitionLog log;
   private final TimerScheduler<Command> timers;
   private final Partition partition;
-  private final Command tick = new TopicPartition.Resumed(this::proceed);
+  private final Command tick = new PartitionLog.Resumed(this::proceed);
   private Timetable timetable; // null until the topic has a schedule
   private Map<String, Schedule> known = Map.of();
 

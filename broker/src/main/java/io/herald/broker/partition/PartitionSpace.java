@@ -78,8 +78,7 @@ final class PartitionSpace {
   private void measureLater() {
     if (!isScheduled) {
       isScheduled = true;
-      var measure = new TopicPartition.Resumed(this::measureAsScheduled);
-      log.context.scheduleOnce(MEASURE_AFTER, log.context.getSelf(), measure);
+      log.after(MEASURE_AFTER, this::measureAsScheduled);
     }
   }
 

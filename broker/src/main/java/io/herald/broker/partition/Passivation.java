@@ -16,7 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * <p>Each component reports when it next has work, or 0 if it is busy or has state that is not
  * persisted. Housekeeping runs before they are asked, so that only future deadlines remain.
  */
-final class Passivation {
+final class Passivation implements PartitionActivity.Running {
   private static final long NEVER = Long.MIN_VALUE;
 
   /** A margin for rounding, which can make housekeeping miss a deadline that has just passed. */
@@ -91,8 +91,8 @@ final class Passivation {
     housekeptMillis = NEVER;
   }
 
-  /** The time since a client used this actor; Long.MAX_VALUE if none has. Thread-safe. */
-  long unusedMillis() {
+  @Override
+  public long unusedMillis() {
     long used = usedNanos.get();
     if (used == NEVER) {
       return Long.MAX_VALUE;
@@ -104,11 +104,8 @@ final class Passivation {
     return stats.channels().values().stream().anyMatch(channel -> channel.clientCount() > 0);
   }
 
-  /**
-   * Whether the partition has been unused for this long, and has not been found busy in the last
-   * few seconds. Thread-safe.
-   */
-  boolean isCandidate(Duration unused) {
+  @Override
+  public boolean isCandidate(Duration unused) {
     long now = NodeClock.monotonicNanos();
     return !log.id.topic().isEphemeral()
         && now - startedNanos >= unused.toNanos()

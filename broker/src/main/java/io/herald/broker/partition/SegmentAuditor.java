@@ -150,10 +150,7 @@ final class SegmentAuditor {
               result.completeExceptionally(
                   new IOException("files of " + id + " are still being put back"));
             } else {
-              log.context.scheduleOnce(
-                  RECHECK_DELAY,
-                  log.context.getSelf(),
-                  new TopicPartition.Resumed(() -> awaitReturnedFiles(segment)));
+              log.after(RECHECK_DELAY, () -> awaitReturnedFiles(segment));
             }
           });
     }

@@ -227,13 +227,12 @@ final class Tiering {
   }
 
   private void after(long millis, Runnable change) {
-    Runnable next =
+    log.after(
+        Duration.ofMillis(millis),
         () -> {
           change.run();
           proceed();
-        };
-    log.context.scheduleOnce(
-        Duration.ofMillis(millis), log.context.getSelf(), new TopicPartition.Resumed(next));
+        });
   }
 
   /**

@@ -414,7 +414,7 @@ class ChannelSeekTest {
           world.tell(new DiskKeeper.DiskLow(1, pressure, diskKeeper.ref()));
           world.tell(new PartitionProtocol.Ask(seek, world.store().revision(), replyTo.ref()));
         };
-    world.tell(new TopicPartition.Resumed(backToBack));
+    world.tell(new PartitionLog.Resumed(backToBack));
     replyTo.expectMessageClass(PartitionReply.Answered.class);
     assertThat(diskKeeper.expectMessageClass(DiskKeeper.Report.class).messageBytes()).isZero();
   }

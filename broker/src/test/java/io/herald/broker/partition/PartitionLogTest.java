@@ -39,7 +39,7 @@ class PartitionLogTest {
                     message -> {
                       if (message instanceof ManifestReplied replied) {
                         log.manifestReplied(replied.reply());
-                      } else if (message instanceof TopicPartition.SegmentRecovered recovered) {
+                      } else if (message instanceof LogSegment.SegmentRecovered recovered) {
                         log.segmentRecovered(recovered);
                         log.written(log.write(deferred(log.tail(), later)), false); // dropped
                         log.written(log.write(deferred(log.tail(), 1)), false); // due

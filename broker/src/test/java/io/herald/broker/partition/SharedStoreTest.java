@@ -104,8 +104,8 @@ class SharedStoreTest {
         world.kit.spawn(
             LogSegment.create(
                 world.id.segmentPersistenceId(segment), world.shared.plugins(), replies.ref()));
-    TopicPartition.SegmentRecovered recovered =
-        replies.expectMessageClass(TopicPartition.SegmentRecovered.class, PartitionWorld.TIMEOUT);
+    LogSegment.SegmentRecovered recovered =
+        replies.expectMessageClass(LogSegment.SegmentRecovered.class, PartitionWorld.TIMEOUT);
     byte[] bytes = body.getBytes(StandardCharsets.US_ASCII);
     byte[] frames = new byte[MessageFrame.HEADER_BYTES + bytes.length];
     MessageFrame.layOut(frames, 0, bytes, 0, bytes.length);
@@ -116,7 +116,7 @@ class SharedStoreTest {
             List.of(
                 new MessagesAppended(
                     new MessageBatch(offset, 1, frames, 0, frames.length, Deferrals.NONE)))));
-    replies.expectMessageClass(TopicPartition.SegmentWritten.class, PartitionWorld.TIMEOUT);
+    replies.expectMessageClass(LogSegment.SegmentWritten.class, PartitionWorld.TIMEOUT);
     world.kit.stop(former, PartitionWorld.TIMEOUT);
   }
 }

@@ -586,7 +586,7 @@ class TopicPartitionTest {
     world.ask(new EmptyTopic()); // waits for the actor
     int purges = purged.getNumberOfDependents();
 
-    world.tell(new TopicPartition.ChannelStopped(C)); // as when an interrupted deletion resumes
+    world.tell(new PartitionChannels.ChannelStopped(C)); // as when an interrupted deletion resumes
     world.ask(new EmptyTopic());
     assertThat(purged.getNumberOfDependents()).isEqualTo(purges);
   }
