@@ -6,7 +6,6 @@ import static io.herald.http.route.Access.ADMIN_TOPIC;
 import static io.herald.http.route.Access.MONITOR_TOPIC;
 
 import io.herald.broker.Broker;
-import io.herald.broker.Schedules;
 import io.herald.broker.inspect.PreviewSettings;
 import io.herald.broker.redrive.DeadLetterPath;
 import io.herald.broker.request.BrokerException;
@@ -17,6 +16,7 @@ import io.herald.broker.request.Reconfiguration.DeclareTopic;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.schedule.ScheduleStatus;
+import io.herald.broker.schedule.admin.Schedules;
 import io.herald.common.text.JsonPath;
 import io.herald.config.ChannelSettings;
 import io.herald.config.EffectiveValue;

@@ -5,9 +5,9 @@ import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.broker.Broker;
-import io.herald.broker.Schedules;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.schedule.ScheduleSpec;
+import io.herald.broker.schedule.admin.Schedules;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ScheduleList;
 import io.herald.http.response.ScheduleList.Handled;

@@ -71,7 +71,7 @@ public final class TopicHeap {
   private final Map<TopicName, Map<Optional<ChannelName>, Grant>> grants = new HashMap<>();
 
   private final Map<TopicName, Long> started = new HashMap<>(); // bytes of each running topic
-  private final Map<TopicName, Long> schedules = new HashMap<>(); // bytes, also while passivated
+  private final Map<TopicName, Long> declared = new HashMap<>(); // bytes, also while passivated
   private long startedBytes;
   private long loadedBytes; // of the partitions in the statistics, and of starts since the count
 
@@ -158,18 +158,14 @@ public final class TopicHeap {
     return rejection;
   }
 
-  /** Why a topic cannot get schedules that take this much more heap; empty if it can. */
-  public synchronized Optional<String> scheduleRejection(TopicName topic, long moreBytes) {
-    return moreBytes <= 0 || budget.of(topic).fits(isShared ? 2 * moreBytes : moreBytes)
-        ? Optional.empty()
-        : Optional.of(
-            "this node cannot store more schedules: they would exceed the memory budget of topics;"
-                + " delete some, or restart the node with a larger HERALD_HEAP");
+  /** Whether a topic's declarations, such as its schedules, may take this much more heap. */
+  public synchronized boolean fits(TopicName topic, long moreBytes) {
+    return budget.of(topic).fits(isShared ? 2 * moreBytes : moreBytes);
   }
 
-  /** Records the heap of the schedules of a topic that has a partition on this node. */
-  public synchronized void schedulesAre(TopicName topic, long bytes) {
-    schedules.put(topic, bytes);
+  /** Records the heap of the declarations of a topic that has a partition on this node. */
+  public synchronized void declarationsAre(TopicName topic, long bytes) {
+    declared.put(topic, bytes);
     count(topic);
   }
 
@@ -283,7 +279,7 @@ public final class TopicHeap {
   }
 
   private void countAll() {
-    schedules.keySet().retainAll(stats.topics().keySet()); // the others have moved to other nodes
+    declared.keySet().retainAll(stats.topics().keySet()); // the others have moved to other nodes
     Set<TopicName> topics = new HashSet<>(counted.keySet());
     topics.addAll(stats.topics().keySet());
     topics.addAll(loading.keySet());
@@ -306,7 +302,7 @@ public final class TopicHeap {
   /** Releases a topic's heap. Call it after removing the topic from the statistics. */
   public synchronized void release(TopicName topic) {
     grants.remove(topic);
-    schedules.remove(topic);
+    declared.remove(topic);
     loading.remove(topic);
     count(topic);
   }
@@ -324,7 +320,7 @@ public final class TopicHeap {
   private long bytes(TopicName name, Map<Optional<ChannelName>, Grant> granted) {
     TopicStats topic = stats.topics().get(name);
     long bytes = Math.max(topic == null ? 0 : bytes(topic), loading.getOrDefault(name, 0L));
-    bytes += schedules.getOrDefault(name, 0L);
+    bytes += declared.getOrDefault(name, 0L);
     for (var grant : granted.entrySet()) {
       long pending = Math.max(0, grant.getValue().partitions() - partitions(topic, grant.getKey()));
       bytes += pending * (grant.getKey().isEmpty() ? PARTITION_BYTES : CHANNEL_BYTES);

@@ -86,11 +86,6 @@ final class AppendQueue {
     return Math.min(grownBytesMax, window.bytes());
   }
 
-  /** Whether the occurrence of a schedule is waiting or being written. */
-  boolean hasOccurrences() {
-    return unstored().anyMatch(each -> !each.metadata().marks().occurrences().isEmpty());
-  }
-
   Stream<Append> unstored() {
     return Stream.concat(waiting.stream(), writing.appends.stream());
   }

@@ -6,20 +6,20 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.StoreSettings;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
-import io.herald.protocol.message.DedupKey;
 import java.time.Duration;
-import java.util.Optional;
 
 /** Decides whether a partition's log has room for an append, and is in a state to store it. */
 final class AppendRules {
   private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
 
   private final PartitionLog log;
+  private final PartitionParts parts;
   private final DiskReserve reserve;
   private final boolean isEphemeral;
 
-  AppendRules(PartitionLog log) {
+  AppendRules(PartitionLog log, PartitionParts parts) {
     this.log = log;
+    this.parts = parts;
     this.reserve = log.shared.reserve();
     this.isEphemeral = log.id.topic().isEphemeral();
   }
@@ -34,11 +34,7 @@ final class AppendRules {
     String full = isEphemeral ? null : reserve.rejection(log.key);
     boolean fits = full == null || reserve.hasRoomForProgress(log.key, append, append.sizeBytes());
     String rejection = fits ? sizeRejection(append) : full;
-    if (rejection == null && !append.metadata().marks().isEmpty()) {
-      rejection = log.marks.rejection(append.metadata().marks());
-    }
-    Optional<DedupKey> once = append.metadata().key();
-    return rejection == null && once.isPresent() ? log.keys.rejection(once.get()) : rejection;
+    return rejection == null ? parts.rejection(append.metadata()) : rejection;
   }
 
   /** Why this append is too large for a single write to the store, or null. */

@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import io.herald.broker.capacity.DiskPressure;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.StoreSettings;
+import java.util.List;
 
 /**
  * The state that stays in memory, besides statistics, while an idle partition's actor is stopped
@@ -15,6 +16,7 @@ import io.herald.config.StoreSettings;
  * @param channelsStartedMillis when the grace period for consumers to reconnect began; see {@link
  *     UnusedChannel}
  * @param finishedTo every channel has finished the messages below this offset
+ * @param parts the idle state of each part
  */
 record IdlePartition(
     long incarnation,
@@ -25,10 +27,11 @@ record IdlePartition(
     boolean canFreeSpace,
     long channelsStartedMillis,
     long finishedTo,
+    List<Long> parts,
     Writes writes,
     Sweeps sweeps) {
   /** The {@link PartitionLog} fields that are restored when the partition starts again. */
-  record Writes(long keysFrom, long snapshotSequenceNr, boolean isOpenSegmentOurs) {}
+  record Writes(long snapshotSequenceNr, boolean isOpenSegmentOurs) {}
 
   /**
    * The progress of the periodic job that cleans up and audits the archive. {@code archiveId} is 0

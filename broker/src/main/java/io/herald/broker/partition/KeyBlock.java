@@ -1,48 +1,41 @@
 package io.herald.broker.partition;
 
+import akka.Done;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
+import io.herald.broker.part.PartitionHost;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent.PublishKeysKept;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.BiConsumer;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 
-/**
- * One read or write of a block: a log whose last event has deduplication keys or markers. Failures
- * are retried until {@link #end}. Part of the actor {@link TopicPartition}.
- */
+/** One call of {@link PartitionHost#accessBlock}. Part of the actor {@link TopicPartition}. */
 final class KeyBlock {
   private static final PublishKeysKept NO_KEYS = new PublishKeysKept(KeyLog.EMPTY);
 
   private final PartitionLog log;
+  private final Predicate<String> retries;
+  private final Consumer<Optional<KeyLog>> ended;
   private final ActorRef<EventKeeper.Command<PublishKeysKept>> keeper;
   private final KeptState<PublishKeysKept, PublishKeysKept> kept;
-  private final BooleanSupplier isStopped;
-  private final Runnable ended;
   private boolean hasEnded;
 
-  /**
-   * Starts to read the block.
-   *
-   * @param isStopped whether to give up after a failure, because the partition is being deleted
-   * @param replied gets the keys, or each failure to read them
-   */
+  /** Starts to read the block. */
   KeyBlock(
       PartitionLog log,
       String persistenceId,
-      BooleanSupplier isStopped,
-      Runnable ended,
-      BiConsumer<KeyBlock, EventKeeper.Reply<PublishKeysKept>> replied) {
+      Predicate<String> retries,
+      Consumer<Optional<KeyLog>> ended) {
     this.log = log;
-    this.isStopped = isStopped;
+    this.retries = retries;
     this.ended = ended;
     Consumer<EventKeeper.Reply<PublishKeysKept>> replies =
-        EventKeeper.replies(
-            log.context, reply -> new PartitionLog.Resumed(() -> handle(reply, replied)));
+        EventKeeper.replies(log.context, reply -> new PartitionLog.Resumed(() -> handle(reply)));
     keeper =
         log.context.spawnAnonymous(
             EventKeeper.<PublishKeysKept, PublishKeysKept>durable(
@@ -51,42 +44,35 @@ final class KeyBlock {
     kept = new KeptState<>(keeper, log.leaderEpoch);
   }
 
-  private void handle(
-      EventKeeper.Reply<PublishKeysKept> reply,
-      BiConsumer<KeyBlock, EventKeeper.Reply<PublishKeysKept>> replied) {
+  private void handle(EventKeeper.Reply<PublishKeysKept> reply) {
+    String reason =
+        reply instanceof EventKeeper.Unreadable<PublishKeysKept> it
+            ? it.reason()
+            : "a write failed";
     if (hasEnded) {
       return;
-    } else if (isStopped.getAsBoolean() && reply.isFailure()) {
-      end();
-      return;
+    } else if (reply.isFailure() && !retries.test(reason)) {
+      end(Optional.empty());
+    } else if (kept.replied(reply) && !kept.isWriting()) {
+      end(Optional.of(kept.state().keys()));
     }
-    kept.replied(reply);
-    replied.accept(this, reply);
   }
 
-  /**
-   * Replaces the block's keys, and then ends. Runs {@code written} only after an fsync, because a
-   * power failure could otherwise keep the manifest's event and lose the block. If the fsync fails,
-   * the caller's next step writes the block again.
-   */
-  void write(KeyLog keys, Runnable written) {
+  /** Ends only after an fsync, or a power failure could keep the manifest and lose the block. */
+  void write(KeyLog keys) {
+    BiConsumer<Done, Throwable> synced =
+        (done, failure) -> end(Optional.of(keys).filter(any -> failure == null));
     kept.persist(
         List.of(new PublishKeysKept(keys)),
-        () ->
-            log.when(
-                log.synced(),
-                (done, failure) -> {
-                  end();
-                  if (failure == null) {
-                    written.run();
-                  }
-                }),
-        () -> write(keys, written));
+        () -> log.when(log.synced(), synced),
+        () -> write(keys));
   }
 
-  void end() {
-    hasEnded = true;
-    ended.run();
-    log.context.stop(keeper);
+  private void end(Optional<KeyLog> keys) {
+    if (!hasEnded) {
+      hasEnded = true;
+      log.context.stop(keeper);
+      ended.accept(keys);
+    }
   }
 }

@@ -7,7 +7,6 @@ import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.capacity.DiskReserve;
-import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.PartitionHistory;
@@ -18,6 +17,7 @@ import io.herald.broker.keeper.EventKeeper;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.SnapshotSchedule;
 import io.herald.broker.keeper.StoreErrorLog;
+import io.herald.broker.part.PartitionHost;
 import io.herald.broker.partition.LogSegment.SegmentRecovered;
 import io.herald.broker.partition.LogSegment.SegmentWriteFailed;
 import io.herald.broker.partition.LogSegment.SegmentWritten;
@@ -35,21 +35,21 @@ import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.Audiences;
-import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
-import io.herald.persistence.partition.SegmentMarks;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Deque;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -57,6 +57,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.stream.LongStream;
+import org.slf4j.Logger;
 
 /**
  * The log of a partition: the manifest that lists its segments, the open segment, and the newest
@@ -67,7 +68,7 @@ import java.util.stream.LongStream;
  * #write} stores it directly, and {@link LogSegment} only recovers the segment: sending each batch
  * through Akka Persistence costs more than writing it.
  */
-final class PartitionLog {
+final class PartitionLog implements PartitionHost.Log {
   /** Runs a callback on the partition's actor. */
   record Resumed(Runnable next) implements PartitionProtocol.Command {}
 
@@ -96,8 +97,7 @@ final class PartitionLog {
 
   final KeptState<ManifestEvent, ManifestState> manifest;
   private final TailCache cache;
-  final StoredKeys keys;
-  final StoredMarks marks;
+  private final Consumer<Deque<ManifestEvent>> sealing; // adds the events of the parts
 
   private final LogCleaner cleaner;
   private final Tiering tiering;
@@ -126,7 +126,7 @@ final class PartitionLog {
   private SegmentState segmentState = SegmentState.EMPTY;
   private Audiences audiences = Audiences.NONE; // those of the manifest and the open segment
   private Audiences imported = Audiences.NONE; // see ImportedRanges
-  private TopicState topicState;
+
   private MessageBatch writing;
   private long tail;
   private boolean isDown = true;
@@ -149,7 +149,7 @@ final class PartitionLog {
   private int pendingStages;
   private int recoveryRetries;
   private boolean rollFailed;
-  private boolean rollsAfterWrite;
+  private boolean isSealDue;
   private boolean cachedSinceHousekeeping;
   private final RecentDeferrals deferrals;
 
@@ -159,7 +159,7 @@ final class PartitionLog {
       PartitionId id,
       LeaderEpoch leaderEpoch,
       TopicState topic,
-      DedupWindow keyWindow,
+      Consumer<Deque<ManifestEvent>> sealing,
       Consumer<EventKeeper.Reply<ManifestState>> manifestReplies) {
     this.deferrals = new RecentDeferrals(id.topic());
     this.context = context;
@@ -191,9 +191,7 @@ final class PartitionLog {
             "manifest",
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, leaderEpoch);
-    this.keys = new StoredKeys(this, keyWindow);
-    this.marks = new StoredMarks(this);
-    this.topicState = topic;
+    this.sealing = sealing;
 
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
@@ -205,10 +203,6 @@ final class PartitionLog {
       return kept.marks().size();
     }
     return event instanceof ManifestEvent.PublishKeysKept kept ? kept.keys().size() : 0;
-  }
-
-  void topicChanged(TopicState topic) {
-    topicState = topic;
   }
 
   /** Applies the topic's settings; unset values fall back to the node's. */
@@ -238,11 +232,28 @@ final class PartitionLog {
     return rules;
   }
 
-  ManifestState manifest() {
+  @Override
+  public PartitionId id() {
+    return id;
+  }
+
+  @Override
+  public Logger logger() {
+    return context.getLog();
+  }
+
+  @Override
+  public void purge(List<String> persistenceIds, Runnable purged) {
+    cleaner.purge(persistenceIds, purged);
+  }
+
+  @Override
+  public ManifestState manifest() {
     return manifest.state();
   }
 
-  void persist(List<ManifestEvent> events, Runnable onPersisted, Runnable onFailed) {
+  @Override
+  public void persist(List<ManifestEvent> events, Runnable onPersisted, Runnable onFailed) {
     manifest.persist(events, onPersisted, onFailed);
   }
 
@@ -364,7 +375,8 @@ final class PartitionLog {
    * Whether files of the open segment are missing now, or were missing when its recovery started.
    * If a file was restored during the recovery, the recovery may not have read it.
    */
-  boolean findsOpenSegmentMissing() {
+  @Override
+  public boolean findsOpenSegmentMissing() {
     // An operator who recovers a group from its last replica accepts the loss of any
     // data that this replica lacks.
     boolean isLossAccepted = isRestoring() && leaderEpoch.recoveredMillis() > 0;
@@ -380,6 +392,7 @@ final class PartitionLog {
     tail = offset;
   }
 
+  /** Call {@link #sealIfDue} once the parts have recovered too. */
   void segmentRecovered(SegmentRecovered reply) {
     isUnreadable = false;
     isOpenSegmentMissing = findsOpenSegmentMissing();
@@ -404,19 +417,13 @@ final class PartitionLog {
     isResuming = false;
     Segment open = manifest.state().openSegment();
     tail = Math.max(isOpenSegmentMissing ? tail : 0, endOf(recovered));
-    marks.recovered();
+    isSealDue = !isOpenSegmentMissing && (isSealDue || needsOwnSegment());
+    isDown = isOpenSegmentMissing || isSealDue;
     if (isOpenSegmentMissing) {
       var unused = auditor.missing(open);
       recoverLater();
-      return;
-    }
-    keys.recovered();
-    recoveryRetries = 0;
-    if (needsOwnSegment()) {
-      roll();
     } else {
-      isDown = false;
-      marks.blocks.proceed();
+      recoveryRetries = 0;
     }
   }
 
@@ -426,7 +433,7 @@ final class PartitionLog {
   }
 
   /** Notes that the recovery cannot continue until the store can be read again. */
-  void keysUnreadable() {
+  void partUnreadable() {
     isUnreadable = true;
   }
 
@@ -528,26 +535,34 @@ final class PartitionLog {
     return manifest.state().restores();
   }
 
-  /** The deduplication keys in the state of the open segment. */
-  KeyLog openKeys() {
-    return segmentState.keys();
+  @Override
+  public SegmentState segmentState() {
+    return segmentState;
   }
 
-  SegmentMarks openMarks() {
-    return segmentState.marks();
+  /** See {@link PartitionHost#deferredFrom}; no channel needs a message below the argument. */
+  long deferredFrom(long finishedTo) {
+    if (isEphemeral) {
+      return Math.min(tail, Math.max(finishedTo, firstOffset()));
+    }
+    for (Segment each : manifest().segments()) {
+      long lastDue = each.isOpen() ? segmentState.lastDueMillis() : each.times().lastDueMillis();
+      if (lastDue > 0 && each.endOffset() > finishedTo) {
+        return Math.min(tail, Math.max(finishedTo, each.baseOffset()));
+      }
+    }
+    return tail;
   }
 
-  long openLastDueMillis() {
-    return segmentState.lastDueMillis();
-  }
-
-  void dropOpenKeysBelow(long offset) {
-    if (openKeys().size() > 0 && openKeys().offset(0) < offset) {
+  @Override
+  public void dropOpenKeysBelow(long offset) {
+    if (segmentState.keys().size() > 0 && segmentState.keys().offset(0) < offset) {
       segmentState = segmentState.withKeysFrom(offset);
     }
   }
 
-  int eventBytesMax() {
+  @Override
+  public int eventBytesMax() {
     return writer == null
         ? shared.plugins().eventBytesMax()
         : writer.eventBytesMax(id.manifestPersistenceId());
@@ -556,14 +571,13 @@ final class PartitionLog {
   /** Returns the partition's memory to the node's budgets, because it has stopped. */
   void release() {
     cache.clear();
-    keys.release();
-    marks.release();
+
     deferrals.release();
     tiering.stop();
   }
 
-  /** The offset of the next message. */
-  long tail() {
+  @Override
+  public long tail() {
     return tail;
   }
 
@@ -638,8 +652,8 @@ final class PartitionLog {
     return isShared;
   }
 
-  /** Whether writes are blocked because the log is being opened or closed. */
-  boolean isDown() {
+  @Override
+  public boolean isDown() {
     return isDown;
   }
 
@@ -701,14 +715,13 @@ final class PartitionLog {
         && isWritable()
         && leaderEpoch.isValid()
         && pendingStages == 0
-        && keys.isQuiet()
-        && marks.isQuiet()
         && !manifest.isWriting()
         && !manifest.isInDoubt()
         && !cleaner.isDeleting();
   }
 
-  boolean isFrozen() {
+  @Override
+  public boolean isFrozen() {
     return shared.directory().freeze().isOn();
   }
 
@@ -717,8 +730,6 @@ final class PartitionLog {
     return isDown
         || !isIdle()
         || pendingStages > 0
-        || keys.isBusy()
-        || marks.blocks.isBusy()
         || manifest.isWriting()
         || manifest.isInDoubt()
         || cleaner.isDeleting();
@@ -738,14 +749,13 @@ final class PartitionLog {
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
-        keys.evictedTo(),
         snapshots.sequenceNr(),
         isOpenSegmentOurs && (writer != null || !snapshots.hasLongReplay(segmentState)));
   }
 
   /** Restores the state of a passivated partition. Call it before the log is recovered. */
   void resume(IdlePartition.Writes before) {
-    keys.resume(before.keysFrom());
+
     snapshots.latestIs(before.snapshotSequenceNr());
     isOpenSegmentOurs = before.isOpenSegmentOurs();
     isResuming = true;
@@ -811,7 +821,8 @@ final class PartitionLog {
   }
 
   /**
-   * Moves the tail past the batch that has been stored, and returns that batch.
+   * Moves the tail past the batch that has been stored, and returns that batch. Call {@link
+   * #sealIfDue} once the parts have seen it.
    *
    * @param isHeld whether no channel may read the batch yet, in which case it is not cached
    */
@@ -828,19 +839,19 @@ final class PartitionLog {
     tail = batch.endOffset();
     audiences = audiences.with(batch);
     deferrals.add(batch);
-    if (!batch.metadata().marks().isEmpty()) {
-      marks.written(batch.metadata().marks());
-    }
+
     if (batch.count() > 0 && (isEphemeral || !isHeld)) {
       cache.add(batch);
       cachedSinceHousekeeping = true;
     }
-    boolean isFull =
-        state.bytes() >= sealAtBytes || state.marks().size() >= StoredMarks.SEGMENT_MARKS_MAX;
-    if (!isEphemeral && (isFull || rollsAfterWrite)) {
+    isSealDue |= state.bytes() >= sealAtBytes || state.marks().size() >= SEGMENT_MARKS_MAX;
+    return batch;
+  }
+
+  void sealIfDue() {
+    if (isSealDue && !isEphemeral) {
       roll();
     }
-    return batch;
   }
 
   private CompletableFuture<Done> saveSnapshot() {
@@ -885,13 +896,13 @@ final class PartitionLog {
     if (isWritable()) {
       roll();
     } else if (!isDown) {
-      rollsAfterWrite = true;
+      isSealDue = true;
     }
   }
 
   /** Closes the current segment and opens the next one; appends wait in the meantime. */
   private void roll() {
-    rollsAfterWrite = false;
+    isSealDue = false;
     isDown = true;
     manifest.persist(rollEvents(), this::nextSegment, () -> rollFailed = true);
   }
@@ -901,8 +912,7 @@ final class PartitionLog {
    * lost, the new segment starts at a higher offset, so that no message ID is issued twice.
    */
   private List<ManifestEvent> rollEvents() {
-    List<ManifestEvent> events = new ArrayList<>(compressionChange());
-    events.addAll(marks.sealEvents(topicState));
+    Deque<ManifestEvent> events = new ArrayDeque<>();
     long written = segmentState.bytes() == 0 ? NodeClock.millis() : segmentState.lastMillis();
     events.add(
         new ManifestEvent.SegmentSealed(
@@ -927,11 +937,9 @@ final class PartitionLog {
       Incident.RESTORE.report();
     }
     events.add(new ManifestEvent.SegmentOpened(number, base));
-    KeyLog kept = keys.forManifest();
-    if (kept.size() > 0 || manifest.state().keys().size() > 0) {
-      events.add(new ManifestEvent.PublishKeysKept(kept));
-    }
-    return events;
+    sealing.accept(events);
+    compressionChange().forEach(events::addFirst);
+    return new ArrayList<>(events);
   }
 
   /** The event that brings the manifest's compression setting up to date, if it is needed. */
@@ -1037,7 +1045,7 @@ final class PartitionLog {
   void housekeep() {
     deferrals.forget(isEphemeral ? cachedFrom() : 0);
     audiences = audiences.from(isEphemeral ? cachedFrom() : oldestOffset);
-    keys.housekeep(!isFrozen());
+
     if (isEphemeral || isDown || isFrozen()) {
       return;
     }

@@ -15,9 +15,9 @@ import java.util.stream.Stream;
  * Deletes the stored data of a partition whose writes have ended. The manifest goes last, because
  * it lists the rest. Part of the actor {@link TopicPartition}.
  */
-record PartitionPurge(PartitionLog log, ActorRef<Done> replyTo) {
+record PartitionPurge(PartitionLog log, PartitionParts parts, ActorRef<Done> replyTo) {
 
-  /** Closes the log, and deletes its segments and these other logs. */
+  /** Closes the log, and deletes its segments, the logs of the parts, and these others. */
   void start(TopicState topic, List<String> others) {
     log.close();
     if (log.id.topic().isEphemeral()) {
@@ -25,8 +25,7 @@ record PartitionPurge(PartitionLog log, ActorRef<Done> replyTo) {
       return;
     }
     List<String> listed = new ArrayList<>(others);
-    listed.addAll(log.marks.blocks.persistenceIds());
-    listed.addAll(log.keys.persistenceIds());
+    parts.each(part -> listed.addAll(part.persistenceIds()));
     Stream.concat(log.manifest().segments().stream(), log.manifest().replaced().stream())
         .forEach(each -> listed.add(log.id.segmentPersistenceId(each.number())));
     if (log.isShared() && log.writer != null && PartitionLog.hasSiblings(topic)) {

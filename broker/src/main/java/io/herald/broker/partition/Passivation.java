@@ -2,6 +2,8 @@ package io.herald.broker.partition;
 
 import io.herald.broker.api.PartitionProtocol.Passivate;
 import io.herald.broker.api.TopicProtocol;
+import io.herald.broker.part.PartitionPart;
+import io.herald.broker.part.PartitionPart.Activity;
 import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
@@ -29,9 +31,6 @@ final class Passivation implements PartitionActivity.Running {
     /** Whether the partition accepts appends, and has no append or request in progress. */
     boolean isQuiet();
 
-    /** When its schedules need it to be running, in epoch milliseconds. */
-    long nextScheduleMillis();
-
     /** Does the periodic work now; {@code then} runs once any compaction has ended. */
     void housekeep(Runnable then);
 
@@ -42,6 +41,7 @@ final class Passivation implements PartitionActivity.Running {
   private final PartitionLog log;
   private final PartitionChannels channels;
   private final SegmentLifecycle lifecycle;
+  private final PartitionParts parts;
   private final Partition partition;
   private final TopicOrPartition key;
   private final TopicStats stats;
@@ -56,10 +56,12 @@ final class Passivation implements PartitionActivity.Running {
       PartitionLog log,
       PartitionChannels channels,
       SegmentLifecycle lifecycle,
+      PartitionParts parts,
       Partition partition) {
     this.log = log;
     this.channels = channels;
     this.lifecycle = lifecycle;
+    this.parts = parts;
     this.partition = partition;
     this.key = TopicOrPartition.of(log.id.topic(), log.id.index());
     this.stats = log.shared.stats().topic(log.id.topic());
@@ -77,6 +79,7 @@ final class Passivation implements PartitionActivity.Running {
 
   private void resume(IdlePartition idle) {
     log.resume(idle.writes());
+    parts.resume(idle.parts());
     log.tiering().objects().resume(idle.sweeps());
     channels.resume(idle);
   }
@@ -151,7 +154,11 @@ final class Passivation implements PartitionActivity.Running {
   }
 
   private boolean isQuiet() {
-    return partition.isQuiet() && log.isQuiet() && channels.areQuiet() && log.deferrals().isEmpty();
+    return partition.isQuiet()
+        && log.isQuiet()
+        && parts.activity() == Activity.IDLE
+        && channels.areQuiet()
+        && log.deferrals().isEmpty();
   }
 
   private long nextWork(long channelsDue) {
@@ -159,7 +166,7 @@ final class Passivation implements PartitionActivity.Running {
       return 0;
     }
     return Math.min(
-        Math.min(channelsDue, partition.nextScheduleMillis()),
+        parts.stream().mapToLong(PartitionPart::nextWorkMillis).reduce(channelsDue, Math::min),
         Math.min(
             channels.nextWorkMillis(housekeptMillis), lifecycle.nextWorkMillis(housekeptMillis)));
   }
@@ -180,6 +187,7 @@ final class Passivation implements PartitionActivity.Running {
             lifecycle.canFreeSpace(),
             channels.startedMillis(),
             channels.finishedTo(),
+            parts.stream().map(PartitionPart::idleState).toList(),
             log.writes(),
             log.tiering().objects().sweeps());
     partition.handOff(

@@ -8,7 +8,6 @@ import io.herald.broker.history.LogExtent;
 import io.herald.broker.history.MissingSegment;
 import io.herald.broker.history.PartitionHistory;
 import io.herald.broker.history.Retention;
-import io.herald.broker.schedule.ScheduleStatus;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Audiences;
 import io.herald.persistence.partition.ManifestEvent.MessagesLost;
@@ -61,8 +60,8 @@ public interface PartitionAccess {
   /** Answers {@code FindKeys}, or rejects it while the partition does not know its keys. */
   void findKeys(List<DedupKey> keys, ReplyTarget replyTo);
 
-  /** The partition's schedule with this name or, if the name is empty, all of them. */
-  List<ScheduleStatus> schedules(String name);
+  /** The partition's feature of this class, which {@code PartitionParts} must list. */
+  <T> T part(Class<T> type);
 
   LogExtent extent();
 

@@ -8,6 +8,8 @@ import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.name.ChannelName;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.LongPredicate;
 import java.util.stream.IntStream;
 
 /** A request to a topic, possibly from another node. It may arrive twice or not at all. */
@@ -36,6 +38,12 @@ public interface TopicRequest extends NodeMessage {
   /** The data format that the cluster must use, so that every node knows the request. */
   default DataFormat format() {
     return DataFormat.OLDEST_WRITTEN;
+  }
+
+  /** Why the node lacks heap for the {@link #events}, if {@code fits} rejects the added bytes. */
+  default Optional<String> heapRejection(
+      TopicState topic, List<TopicEvent> events, LongPredicate fits) {
+    return Optional.empty();
   }
 
   /** Whether the request restarts the timeout after which an idle topic is passivated. */

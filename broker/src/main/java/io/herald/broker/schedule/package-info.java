@@ -1,5 +1,5 @@
 /**
- * The rules of schedules, without Akka or clocks: cron expressions in time zones, and which
- * occurrences are due. A topic stores its schedules, and its partitions publish them.
+ * Schedules: their requests, the part that publishes them, and the rules for cron expressions and
+ * due occurrences, which need neither Akka nor a clock. A topic stores its schedules.
  */
 package io.herald.broker.schedule;

@@ -372,8 +372,8 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
     }
 
     @Override
-    public Optional<String> scheduleRejection(long moreBytes) {
-      return shared.heap().scheduleRejection(name, moreBytes);
+    public boolean hasHeap(long moreBytes) {
+      return shared.heap().fits(name, moreBytes);
     }
   }
 }

@@ -32,7 +32,6 @@ import io.herald.broker.request.Reconfiguration.DeleteChannel;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.TopicRequest;
 import io.herald.broker.request.TopicVersion;
-import io.herald.broker.schedule.ScheduleLimits;
 import io.herald.common.retry.Backoff;
 import io.herald.config.ChannelSettings;
 import io.herald.lookup.announce.Listing;
@@ -144,8 +143,8 @@ final class TopicLifecycle {
      */
     Optional<String> reserve(TopicState topic, TopicSpec spec, Set<ChannelName> channels);
 
-    /** Why there is no memory for schedules that take this much more; empty if there is. */
-    Optional<String> scheduleRejection(long moreBytes);
+    /** Whether the topic's state may take this much more heap. */
+    boolean hasHeap(long moreBytes);
   }
 
   // ---- inputs, besides the commands of TopicProtocol
@@ -486,17 +485,7 @@ final class TopicLifecycle {
         channels.add(created.channel());
       }
     }
-    return node.reserve(state, specAfter(events), channels).or(() -> scheduleRejection(events));
-  }
-
-  private Optional<String> scheduleRejection(List<TopicEvent> events) {
-    long moreBytes = 0;
-    for (TopicEvent event : events) {
-      if (event instanceof TopicEvent.SchedulesSet set) {
-        moreBytes += ScheduleLimits.addedHeapBytes(state.schedules(), set.schedules());
-      }
-    }
-    return moreBytes > 0 ? node.scheduleRejection(moreBytes) : Optional.empty();
+    return node.reserve(state, specAfter(events), channels);
   }
 
   private TopicSpec specAfter(List<TopicEvent> events) {
@@ -577,7 +566,8 @@ final class TopicLifecycle {
     Optional<String> rejection =
         node.unavailableReason(
                 addsChannel ? spec.indexes() : ask.request().requiredPartitions(spec))
-            .or(() -> reserve(events, opened));
+            .or(() -> reserve(events, opened))
+            .or(() -> ask.request().heapRejection(state, events, node::hasHeap));
     if (rejection.isPresent()) {
       reject(ask, BrokerException.notStored(rejection.get()));
     } else if (events.isEmpty()) {

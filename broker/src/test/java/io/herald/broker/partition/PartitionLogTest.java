@@ -6,7 +6,6 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.delivery.DedupWindow;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.leadership.SoleLeader;
 import io.herald.persistence.cursor.DeferredSpan;
@@ -66,7 +65,7 @@ class PartitionLogTest {
         world.id,
         SoleLeader.INSTANCE,
         TopicState.NONE,
-        new DedupWindow(0, 0, age -> true),
+        events -> {},
         EventKeeper.replies(context, ManifestReplied::new));
   }
 

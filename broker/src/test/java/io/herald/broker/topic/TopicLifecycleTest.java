@@ -442,8 +442,8 @@ class TopicLifecycleTest {
     }
 
     @Override
-    public Optional<String> scheduleRejection(long moreBytes) {
-      return Optional.empty();
+    public boolean hasHeap(long moreBytes) {
+      return true;
     }
 
     @Override

@@ -1,15 +1,22 @@
-package io.herald.broker.request;
+package io.herald.broker.schedule;
 
+import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
-import io.herald.broker.schedule.ScheduleLimits;
-import io.herald.broker.schedule.ScheduleSpec;
-import io.herald.broker.schedule.ScheduleStatus;
+import io.herald.broker.request.PartitionAccess;
+import io.herald.broker.request.PartitionRequest;
+import io.herald.broker.request.PartitionResult;
+import io.herald.broker.request.Reconfiguration;
+import io.herald.broker.request.ReplyTarget;
+import io.herald.broker.request.Retryable;
+import io.herald.broker.request.TopicRequest;
 import io.herald.persistence.topic.Schedule;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
+import java.util.function.LongPredicate;
 
 /** A request about the schedules of a topic. */
 public interface ScheduleRequest extends TopicRequest {
@@ -42,6 +49,20 @@ public interface ScheduleRequest extends TopicRequest {
                 throw new BrokerException(Reason.INVALID, problem);
               });
       return List.of(event);
+    }
+
+    @Override
+    public Optional<String> heapRejection(
+        TopicState topic, List<TopicEvent> events, LongPredicate fits) {
+      long more =
+          events.isEmpty() || !(events.get(0) instanceof TopicEvent.SchedulesSet set)
+              ? 0
+              : ScheduleLimits.addedHeapBytes(topic.schedules(), set.schedules());
+      return more <= 0 || fits.test(more)
+          ? Optional.empty()
+          : Optional.of(
+              "this node cannot store more schedules: they would exceed the memory budget of topics;"
+                  + " delete some, or restart the node with a larger HERALD_HEAP");
     }
 
     private Schedule created(TopicState topic, String name, ScheduleSpec spec) {
@@ -83,7 +104,7 @@ public interface ScheduleRequest extends TopicRequest {
   record ListSchedules(String name) implements ScheduleRequest, PartitionRequest, Retryable {
     @Override
     public void handle(PartitionAccess partition, ReplyTarget replyTo) {
-      replyTo.answer(new SchedulesListed(partition.schedules(name)));
+      replyTo.answer(new SchedulesListed(partition.part(PartitionSchedules.class).status(name)));
     }
   }
 

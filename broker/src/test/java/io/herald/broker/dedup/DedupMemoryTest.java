@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.dedup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 

@@ -1,37 +1,32 @@
-package io.herald.broker.partition;
+package io.herald.broker.schedule;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import akka.actor.typed.javadsl.TimerScheduler;
-import io.herald.broker.api.AppendTarget;
 import io.herald.broker.api.FramedMessages;
-import io.herald.broker.api.PartitionProtocol.Append;
-import io.herald.broker.api.PartitionProtocol.Command;
-import io.herald.broker.api.PartitionProtocol.Forwarder;
-import io.herald.broker.schedule.Cron;
-import io.herald.broker.schedule.ScheduleLimits;
-import io.herald.broker.schedule.ScheduleStatus;
-import io.herald.broker.schedule.ScheduledMessage;
-import io.herald.broker.schedule.Timetable;
+import io.herald.broker.capacity.TopicHeap;
+import io.herald.broker.part.PartitionHost;
+import io.herald.broker.part.PartitionPart;
 import io.herald.broker.schedule.Timetable.Due;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.topic.Schedule;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.Marks;
+import io.herald.protocol.message.Marks.Occurrence;
+import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.PublishMetadata;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
 /**
- * Publishes the occurrences of a partition's schedules. Part of the actor {@link TopicPartition}.
+ * Publishes the occurrences of a partition's schedules.
  *
  * <p>An append is made only while the log is up and has no other append of occurrences. A failed
  * write rejects the queue, and the log is recovered before the next one, so the decision always
  * rests on what is stored.
  */
-final class PartitionSchedules {
+public final class PartitionSchedules implements PartitionPart {
   /** A passivated partition starts this early, because thousands may be due at the same minute. */
   private static final long LEAD_MILLIS = Duration.ofMinutes(1).toMillis();
 
@@ -50,45 +45,55 @@ final class PartitionSchedules {
 
   private static final LogLimit WARNINGS = new LogLimit(Duration.ofMinutes(1));
 
-  interface Partition {
-    /** Whether the partition has started, and is neither leaving nor being deleted. */
-    boolean isActive();
-
-    /** Whether an earlier append of occurrences is waiting or being written. */
-    boolean hasOccurrences();
-
-    /** Queues an append; returns why it was rejected, or null. */
-    String store(Append append);
-  }
-
-  private final PartitionLog log;
-  private final TimerScheduler<Command> timers;
-  private final Partition partition;
-  private final Command tick = new PartitionLog.Resumed(this::proceed);
+  private final PartitionHost.Log log;
+  private final PartitionHost host;
+  private final TopicHeap heap;
   private Timetable timetable; // null until the topic has a schedule
   private Map<String, Schedule> known = Map.of();
+  private boolean isStopped;
 
-  PartitionSchedules(PartitionLog log, TimerScheduler<Command> timers, Partition partition) {
-    this.log = log;
-    this.timers = timers;
-    this.partition = partition;
+  public PartitionSchedules(PartitionHost host, TopicHeap heap) {
+    this.host = host;
+    this.log = host.log();
+    this.heap = heap;
   }
 
-  /** Applies the topic's current schedules. */
-  void update(Map<String, Schedule> ofTopic) {
+  @Override
+  public void recovered() {
+    topicChanged();
+    proceedSoon();
+  }
+
+  @Override
+  public void topicChanged() {
+    Map<String, Schedule> ofTopic = host.topic().schedules();
     if (ofTopic.equals(known)) {
       return;
     }
     known = ofTopic;
     if (timetable == null) {
-      timetable = new Timetable(log.id.index(), log.marks::occurrence, this::warn);
+      timetable = new Timetable(log.id().index(), this::occurrence, this::warn);
     }
     timetable.update(ofTopic);
-    log.shared.heap().schedulesAre(log.id.topic(), ScheduleLimits.heapBytes(ofTopic));
+    heap.declarationsAre(log.id().topic(), ScheduleLimits.heapBytes(ofTopic));
     proceedSoon();
   }
 
-  void clockStepped() {
+  /** The latest stored occurrence with this schedule's name, or null. */
+  private Occurrence occurrence(String schedule) {
+    Occurrence recent = log.segmentState().marks().occurrences().get(schedule);
+    return recent == null ? log.manifest().marks().occurrences().get(schedule) : recent;
+  }
+
+  @Override
+  public void written(MessageBatch batch) {
+    if (!batch.metadata().marks().occurrences().isEmpty()) {
+      proceedSoon();
+    }
+  }
+
+  @Override
+  public void clockStepped() {
     if (timetable != null) {
       timetable.replanAll();
       proceedSoon();
@@ -96,26 +101,29 @@ final class PartitionSchedules {
   }
 
   /** Catches up with a wall clock that has advanced faster than the timer. */
-  void housekeep(long nowMillis) {
+  @Override
+  public void housekeep(long nowMillis) {
     if (timetable != null && timetable.nextWorkMillis() <= nowMillis) {
       proceedSoon();
     }
   }
 
   /** Looks for work after the commands in the mailbox. */
-  void proceedSoon() {
+  private void proceedSoon() {
     if (timetable != null) {
-      timers.startSingleTimer(this, tick, Duration.ZERO);
+      host.after(this, Duration.ZERO, this::proceed);
     }
   }
 
   private void proceed() {
-    if (!partition.isActive()) {
+    if (isStopped) {
       return;
     }
     long now = NodeClock.millis();
     long waitMillis = RETRY_MILLIS;
-    if (!log.isDown() && !log.isFrozen() && !partition.hasOccurrences()) {
+    if (!log.isDown()
+        && !log.isFrozen()
+        && host.unstored().allMatch(each -> each.metadata().marks().occurrences().isEmpty())) {
       List<Due> due = timetable.due(now, APPEND_BYTES, MESSAGE_BYTES);
       if (due.isEmpty()) {
         timetable.plan(now, EVALUATIONS_MAX);
@@ -125,34 +133,22 @@ final class PartitionSchedules {
       }
     }
     if (timetable.nextWorkMillis() != Cron.NEVER) {
-      timers.startSingleTimer(this, tick, Duration.ofMillis(waitMillis));
+      host.after(this, Duration.ofMillis(waitMillis), this::proceed);
     }
   }
 
   private void publish(List<Due> due) {
     var headers = new Headers.Builder();
     for (int n = 0; n < due.size(); n++) {
-      Marks.Occurrence each = due.get(n).occurrence();
+      Occurrence each = due.get(n).occurrence();
       headers.add(ScheduledMessage.headers(each.schedule(), each.millis()), n);
     }
     PublishMetadata metadata =
         PublishMetadata.of(ScheduledMessage.PUBLISHER)
             .with(headers.build())
             .with(new Marks(List.of(), due.stream().map(Due::occurrence).toList()));
-    FramedMessages messages =
-        FramedMessages.of(due.stream().map(it -> it.body().getBytes(UTF_8)).toList(), 0, metadata);
-    String rejection =
-        partition.store(
-            new Append(
-                0,
-                messages.frames(),
-                messages.count(),
-                messages.bodyBytes(),
-                messages.deferrals(),
-                metadata,
-                AppendTarget.DIRECT,
-                Forwarder.NONE,
-                log.context.getSystem().ignoreRef()));
+    List<byte[]> bodies = due.stream().map(it -> it.body().getBytes(UTF_8)).toList();
+    String rejection = host.append(FramedMessages.of(bodies, 0, metadata));
     if (rejection != null) {
       String name = due.get(0).occurrence().schedule();
       warn("cannot publish schedule " + name + "; retrying every second: " + rejection);
@@ -162,7 +158,7 @@ final class PartitionSchedules {
   private void warn(String problem) {
     String ending = WARNINGS.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
-      log.context.getLog().warn("partition {}: {}{}", log.id, problem, ending);
+      log.logger().warn("partition {}: {}{}", log.id(), problem, ending);
     }
   }
 
@@ -170,9 +166,27 @@ final class PartitionSchedules {
     return timetable == null ? List.of() : timetable.status(name, NodeClock.millis());
   }
 
-  /** When the partition must be running, in epoch milliseconds; Long.MAX_VALUE for never. */
-  long nextWorkMillis() {
+  @Override
+  public long nextWorkMillis() {
     long next = timetable == null ? Cron.NEVER : timetable.nextWorkMillis();
     return next == Cron.NEVER ? Long.MAX_VALUE : Math.max(0, next - LEAD_MILLIS);
   }
+
+  @Override
+  public Activity activity() {
+    return Activity.IDLE;
+  }
+
+  @Override
+  public List<String> persistenceIds() {
+    return List.of();
+  }
+
+  @Override
+  public void stop() {
+    isStopped = true;
+  }
+
+  @Override
+  public void release() {} // the topic's schedules stay charged during a passivation
 }

@@ -1,34 +1,31 @@
-package io.herald.broker.partition;
+package io.herald.broker.reminder;
 
 import static io.herald.persistence.partition.SealedMarks.isRetired;
 
 import io.herald.broker.delivery.CanceledKeys;
-import io.herald.broker.keeper.EventKeeper;
+import io.herald.broker.part.BlockStore;
+import io.herald.broker.part.PartitionHost;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.KeyBlocks;
 import io.herald.persistence.partition.KeyBlocks.Block;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent.MarkersMoved;
-import io.herald.persistence.partition.ManifestEvent.PublishKeysKept;
 import io.herald.persistence.partition.SealedMarks;
 import io.herald.protocol.message.DedupKey;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
  * Moves markers from the manifest, which must stay small, to blocks, and loads them from there.
- * Part of the actor {@link TopicPartition}.
  *
- * <p>A block is fsynced before the manifest lists it. It is retired when its markers have expired,
- * or when most stored markers have been superseded and its remaining ones have been written again.
- * One step runs at a time, and repeating its event changes nothing.
+ * <p>A block is retired when its markers have expired, or when most stored markers have been
+ * superseded and its remaining ones have been written again. One step runs at a time, and repeating
+ * its event changes nothing.
  */
 final class MarkerBlocks {
   /** Fewer markers are not worth a separate log. */
@@ -40,15 +37,15 @@ final class MarkerBlocks {
   /** A backup copies the blocks after the manifest, and must still find those that it lists. */
   private static final long RETIRED_MILLIS = Duration.ofMinutes(10).toMillis();
 
-  private final PartitionLog log;
+  private final PartitionHost.Log log;
+  private final BlockStore store;
   private final CanceledKeys table;
   private final Map<Long, Integer> sizes = new HashMap<>(); // of the blocks that are in the table
   private long expiredTo; // markers up to this offset are no longer needed
-  private int tasks;
-  private boolean isStopped;
 
-  MarkerBlocks(PartitionLog log, CanceledKeys table) {
+  MarkerBlocks(PartitionHost.Log log, BlockStore store, CanceledKeys table) {
     this.log = log;
+    this.store = store;
     this.table = table;
   }
 
@@ -60,34 +57,23 @@ final class MarkerBlocks {
     return sealed().blocks().all().stream().filter(each -> !isRetired(each));
   }
 
-  /**
-   * Adds the blocks to the table that are not in it yet.
-   *
-   * @param unreadable gets the reason after each failed attempt
-   */
+  /** Adds the blocks to the table that are not in it yet. */
   void load(Runnable loaded, Consumer<String> unreadable) {
-    Optional<Block> next = inUse().filter(each -> !sizes.containsKey(each.number())).findFirst();
-    if (next.isEmpty()) {
-      loaded.run();
-      return;
+    Predicate<Block> isNew = each -> !sizes.containsKey(each.number());
+    store.load(() -> inUse().filter(isNew).findFirst(), this::add, loaded, unreadable);
+  }
+
+  private void add(Block block, KeyLog markers) {
+    if (markers.size() == 0) {
+      log.logger()
+          .error(
+              "partition {}: the markers in {} are missing or damaged;"
+                  + " messages that they canceled will be delivered",
+              log.id(),
+              log.id().markersPersistenceId(block.number()));
     }
-    long number = next.get().number();
-    Consumer<KeyLog> add =
-        markers -> {
-          if (markers.size() == 0) {
-            log.context
-                .getLog()
-                .error(
-                    "partition {}: the markers in {} are missing or damaged;"
-                        + " messages that they canceled will be delivered",
-                    log.id,
-                    log.id.markersPersistenceId(number));
-          }
-          table.addAll(markers);
-          sizes.put(number, markers.size());
-          load(loaded, unreadable);
-        };
-    read(number, add, unreadable);
+    table.addAll(markers);
+    sizes.put(block.number(), markers.size());
   }
 
   /** Whether a marker has neither expired nor been superseded. */
@@ -103,7 +89,7 @@ final class MarkerBlocks {
 
   /** Starts the next step, if there is one and none is in progress. */
   void proceed() {
-    if (tasks > 0 || isStopped || log.isDown() || log.isFrozen()) {
+    if (log.isDown() || !store.mayChange()) {
       return;
     }
     long stored = inUse().mapToLong(each -> sizes.getOrDefault(each.number(), 0)).sum();
@@ -114,9 +100,9 @@ final class MarkerBlocks {
       move(KeyLog.EMPTY, retired(this::hasExpired));
     } else if (stored > 2L * table.size() + MARKERS_MAX) {
       Block oldest = inUse().findFirst().orElseThrow();
-      read(oldest.number(), markers -> move(markers, retired(oldest::equals)), reason -> {});
+      store.read(oldest, markers -> move(markers, retired(oldest::equals)));
     } else if (!deletable.isEmpty()) {
-      delete(deletable);
+      store.delete(deletable, () -> deleted(deletable));
     }
   }
 
@@ -154,87 +140,25 @@ final class MarkerBlocks {
     }
     KeyLog needed = all.where(this::isNeeded);
     if (needed.size() < MARKERS_MIN) {
-      store(new MarkersMoved(blocks, lastSegment, needed));
+      list(new MarkersMoved(blocks, lastSegment, needed));
       return;
     }
     var moved = new MarkersMoved(blocks.with(needed), lastSegment, KeyLog.EMPTY);
-    open(blocks.next(), (block, reply) -> {})
-        .write(
-            needed,
-            () -> {
-              sizes.put(blocks.next(), needed.size());
-              store(moved);
-            });
-  }
-
-  private void store(MarkersMoved event) {
-    if (isStopped) {
-      return;
-    }
-    tasks++;
-    log.persist(
-        List.of(event),
+    store.write(
+        blocks,
+        needed,
         () -> {
-          tasks--;
-          proceed();
-        },
-        () -> {
-          tasks--;
-          store(event);
+          sizes.put(blocks.next(), needed.size());
+          list(moved);
         });
   }
 
-  private void delete(List<Block> blocks) {
-    tasks++;
-    log.cleaner()
-        .purge(
-            blocks.stream().map(each -> log.id.markersPersistenceId(each.number())).toList(),
-            () -> {
-              tasks--;
-              blocks.forEach(each -> sizes.remove(each.number()));
-              move(KeyLog.EMPTY, sealed().blocks().without(blocks));
-            });
+  private void list(MarkersMoved event) {
+    store.list(() -> List.of(event), this::proceed);
   }
 
-  private void read(long number, Consumer<KeyLog> found, Consumer<String> unreadable) {
-    var unused =
-        open(
-            number,
-            (block, reply) -> {
-              if (reply instanceof EventKeeper.Recovered<PublishKeysKept> recovered) {
-                block.end();
-                found.accept(recovered.state().keys());
-              } else if (reply instanceof EventKeeper.Unreadable<PublishKeysKept> failed) {
-                unreadable.accept(failed.reason());
-              }
-            });
-  }
-
-  private KeyBlock open(
-      long number, BiConsumer<KeyBlock, EventKeeper.Reply<PublishKeysKept>> replied) {
-    tasks++;
-    return new KeyBlock(
-        log, log.id.markersPersistenceId(number), () -> isStopped, () -> tasks--, replied);
-  }
-
-  /** Whether a block or the list of blocks is being read or written. */
-  boolean isBusy() {
-    return tasks > 0;
-  }
-
-  /** Starts no further step, because the partition is being deleted. */
-  void stop() {
-    isStopped = true;
-  }
-
-  /** The logs of all blocks that may exist. Only a manifest with many markers starts the first. */
-  List<String> persistenceIds() {
-    KeyBlocks blocks = sealed().blocks();
-    if (blocks.next() == 0 && sealed().markers().isEmpty()) {
-      return List.of();
-    }
-    return Stream.concat(blocks.all().stream().map(Block::number), Stream.of(blocks.next()))
-        .map(log.id::markersPersistenceId)
-        .toList();
+  private void deleted(List<Block> blocks) {
+    blocks.forEach(each -> sizes.remove(each.number()));
+    move(KeyLog.EMPTY, sealed().blocks().without(blocks));
   }
 }

@@ -1,4 +1,4 @@
-package io.herald.broker.partition;
+package io.herald.broker.dedup;
 
 import io.herald.broker.delivery.DedupTable;
 import io.herald.broker.delivery.DedupWindow;

@@ -1,16 +1,17 @@
-package io.herald.broker;
+package io.herald.broker.schedule.admin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import akka.Done;
+import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
-import io.herald.broker.request.ScheduleRequest.DeleteSchedule;
-import io.herald.broker.request.ScheduleRequest.ListSchedules;
-import io.herald.broker.request.ScheduleRequest.SchedulesListed;
-import io.herald.broker.request.ScheduleRequest.SetSchedules;
+import io.herald.broker.schedule.ScheduleRequest.DeleteSchedule;
+import io.herald.broker.schedule.ScheduleRequest.ListSchedules;
+import io.herald.broker.schedule.ScheduleRequest.SchedulesListed;
+import io.herald.broker.schedule.ScheduleRequest.SetSchedules;
 import io.herald.broker.schedule.ScheduleSpec;
 import io.herald.broker.schedule.ScheduleStatus;
 import io.herald.broker.schedule.ScheduledMessage;

@@ -1,29 +1,33 @@
-package io.herald.broker.partition;
+package io.herald.broker.reminder;
 
 import io.herald.broker.delivery.CanceledKeys;
+import io.herald.broker.part.BlockStore;
+import io.herald.broker.part.PartitionHost;
+import io.herald.broker.part.PartitionPart;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.partition.KeyLog;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.SealedMarks;
-import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentMarks;
 import io.herald.persistence.topic.Schedule;
 import io.herald.persistence.topic.TopicState;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Marks;
 import io.herald.protocol.message.Marks.Occurrence;
+import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.PublishMetadata;
 import java.time.Duration;
+import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.function.LongSupplier;
+import java.util.function.Consumer;
 
 /**
  * Keeps the {@link Marks} of a partition's batches after their segments are gone: the markers that
- * may still cancel a message, and the latest occurrence of each schedule. Part of the actor {@link
- * TopicPartition}.
+ * may still cancel a message, and the latest occurrence of each schedule.
  *
  * <pre>
  * batch ─► state of the open segment ─► manifest, with the seal ─► {@link MarkerBlocks}
@@ -31,10 +35,7 @@ import java.util.function.LongSupplier;
  *
  * <p>All needed markers are also in memory. When their budget is full, new ones are rejected.
  */
-final class StoredMarks {
-  /** A segment with this many marks is sealed, because its state is snapshotted as a whole. */
-  static final int SEGMENT_MARKS_MAX = 65_536;
-
+public final class StoredMarks implements PartitionPart {
   /** The heap for a marker in the state of the manifest or the open segment. */
   private static final int STORED_BYTES = 40;
 
@@ -49,55 +50,65 @@ final class StoredMarks {
 
   private static final LogLimit REJECTIONS = new LogLimit(Duration.ofMinutes(1));
 
-  final CanceledKeys canceled = new CanceledKeys();
-  final MarkerBlocks blocks;
-  private final PartitionLog log;
+  private final PartitionHost host;
+  private final CanceledKeys canceled;
+  private final BlockStore store;
+  private final MarkerBlocks blocks;
+  private final PartitionHost.Log log;
   private final HeapBudget budget;
   private long chargedBytes;
   private long endedTo; // the deferred messages below it had ended at endedMillis
   private long endedMillis = NodeClock.monotonicMillis();
   private boolean isShort; // a marker was rejected since the last housekeeping
 
-  StoredMarks(PartitionLog log) {
-    this.log = log;
-    this.blocks = new MarkerBlocks(log, canceled);
-    this.budget = HeapBudget.KEYS.of("the markers of topic " + log.id.topic());
+  public StoredMarks(PartitionHost host, CanceledKeys canceled) {
+    this.host = host;
+    this.log = host.log();
+    this.canceled = canceled;
+    this.store = new BlockStore(host, log.id()::markersPersistenceId);
+    this.blocks = new MarkerBlocks(log, store, canceled);
+    this.budget = HeapBudget.KEYS.of("the markers of topic " + log.id().topic());
   }
 
   private SealedMarks sealed() {
     return log.manifest().marks();
   }
 
-  /** Adds the markers of the manifest and of the open segment, which has just been recovered. */
-  void recovered() {
-    sealed().markers().values().forEach(canceled::addAll);
-    canceled.addAll(log.openMarks().markers());
-    count();
+  @Override
+  public void load(long tail, Runnable loaded, Consumer<String> unreadable) {
+    blocks.load(loaded, unreadable);
   }
 
-  /** Adds the markers of a batch that has just been stored. */
-  void written(Marks marks) {
-    if (log.id.topic().isEphemeral()) {
+  @Override
+  public void recovered() {
+    sealed().markers().values().forEach(canceled::addAll);
+    canceled.addAll(log.segmentState().marks().markers());
+    count();
+    blocks.proceed();
+  }
+
+  @Override
+  public void written(MessageBatch batch) {
+    Marks marks = batch.metadata().marks();
+    if (marks.isEmpty()) {
+      return;
+    } else if (log.id().topic().isEphemeral()) {
       marks.markers().forEach(each -> canceled.add(each.key(), each.before()));
     } else {
-      canceled.addAll(log.openMarks().markers().newest(marks.markers().size())); // already hashed
+      canceled.addAll(
+          log.segmentState().marks().markers().newest(marks.markers().size())); // already hashed
     }
     count();
   }
 
-  /** The latest stored occurrence with this schedule's name, or null. */
-  Occurrence occurrence(String schedule) {
-    Occurrence recent = log.openMarks().occurrences().get(schedule);
-    return recent == null ? sealed().occurrences().get(schedule) : recent;
-  }
-
-  /** Why these marks cannot be stored now, or null. */
-  String rejection(Marks marks) {
+  @Override
+  public String rejection(PublishMetadata publish) {
+    Marks marks = publish.marks();
     if (marks.markers().isEmpty() || log.manifest() == null) {
       return null;
-    } else if (sealed().markerCount() > 2 * SEGMENT_MARKS_MAX) {
+    } else if (sealed().markerCount() > 2 * PartitionHost.Log.SEGMENT_MARKS_MAX) {
       return "the store is behind with the markers of topic %s, so nothing is stored; retry later"
-          .formatted(log.id.topic());
+          .formatted(log.id().topic());
     } else if (hasRoom()
         || marks.markers().stream().allMatch(it -> canceled.before(DedupKey.of(it.key())) > 0)) {
       return null;
@@ -105,18 +116,17 @@ final class StoredMarks {
     isShort = true;
     String ending = REJECTIONS.suffix(NodeClock.monotonicNanos());
     if (ending != null) {
-      log.context
-          .getLog()
+      log.logger()
           .warn(
               "partition {}: rejecting cancellations of new keys until older deferred messages"
                   + " have ended; {}. Raise HERALD_HEAP{}",
-              log.id,
+              log.id(),
               budget.describe(),
               ending);
     }
     return ("topic %s has too many canceled or replaced keys, so nothing is stored or canceled;"
             + " retry when its channels have finished older deferred messages")
-        .formatted(log.id.topic());
+        .formatted(log.id().topic());
   }
 
   private boolean hasRoom() {
@@ -125,7 +135,7 @@ final class StoredMarks {
   }
 
   private void count() {
-    long stored = (long) sealed().markerCount() + log.openMarks().markers().size();
+    long stored = (long) sealed().markerCount() + log.segmentState().marks().markers().size();
     charge(canceled.heapBytes() + stored * STORED_BYTES);
   }
 
@@ -134,18 +144,18 @@ final class StoredMarks {
     chargedBytes = bytes;
   }
 
-  /** The event, if any, that keeps the marks of the open segment when it is sealed. */
-  List<ManifestEvent> sealEvents(TopicState topic) {
-    SegmentMarks open = log.openMarks();
+  @Override
+  public void sealing(Deque<ManifestEvent> events) {
+    SegmentMarks open = log.segmentState().marks();
     if (open.size() == 0) {
-      return List.of();
+      return;
     }
     Map<String, Occurrence> occurrences = new LinkedHashMap<>(sealed().occurrences());
     occurrences.putAll(open.occurrences());
-    occurrences.values().removeIf(each -> isDeleted(each, topic));
+    occurrences.values().removeIf(each -> isDeleted(each, host.topic()));
     KeyLog markers = open.markers().where(blocks::isNeeded);
     long segment = log.manifest().openSegment().number();
-    return List.of(new ManifestEvent.MarksKept(segment, new SegmentMarks(markers, occurrences)));
+    events.addFirst(new ManifestEvent.MarksKept(segment, new SegmentMarks(markers, occurrences)));
   }
 
   /** A state from a former leader may be older than the schedule. */
@@ -155,32 +165,15 @@ final class StoredMarks {
         && (schedule == null || schedule.revision() != occurrence.revision());
   }
 
-  /**
-   * No message below the result is both unfinished and published as deferred.
-   *
-   * @param finishedTo the offset below which no channel needs any message
-   */
-  long deferredFrom(long finishedTo) {
-    if (log.id.topic().isEphemeral()) {
-      return Math.min(log.tail(), Math.max(finishedTo, log.firstOffset()));
-    }
-    for (Segment each : log.manifest().segments()) {
-      long lastDue = each.isOpen() ? log.openLastDueMillis() : each.times().lastDueMillis();
-      if (lastDue > 0 && each.endOffset() > finishedTo) {
-        return Math.min(log.tail(), Math.max(finishedTo, each.baseOffset()));
-      }
-    }
-    return log.tail();
-  }
-
   /** Forgets the markers whose messages have ended, and frees their space in the store. */
-  void housekeep(LongSupplier finishedTo) {
+  @Override
+  public void housekeep(long nowMillis) {
     if (log.isDown() || (canceled.isEmpty() && sealed().blocks().all().isEmpty())) {
       return;
     }
     long now = NodeClock.monotonicMillis();
     if (isShort || now - endedMillis >= GRACE_MILLIS) {
-      long ended = deferredFrom(finishedTo.getAsLong());
+      long ended = host.deferredFrom();
       blocks.expire(isShort ? ended : Math.min(ended, endedTo)); // a channel may have been rewound
       endedTo = ended;
       endedMillis = now;
@@ -190,14 +183,37 @@ final class StoredMarks {
     count();
   }
 
-  /** Whether the partition may be passivated, after which its markers are not charged. */
-  boolean isQuiet() {
-    return !blocks.isBusy()
-        && sealed().blocks().all().isEmpty()
-        && canceled.size() < MarkerBlocks.MARKERS_MIN;
+  /** Passivated markers are not charged, so they must be few. */
+  @Override
+  public Activity activity() {
+    if (store.isBusy()) {
+      return Activity.WRITING;
+    }
+    boolean areMany = canceled.size() >= MarkerBlocks.MARKERS_MIN;
+    return log.isDown() || areMany || !sealed().blocks().all().isEmpty()
+        ? Activity.RESIDENT
+        : Activity.IDLE;
   }
 
-  void release() {
+  /** Only a manifest with many markers starts the first block. */
+  @Override
+  public List<String> persistenceIds() {
+    boolean hasNone = sealed().blocks().next() == 0 && sealed().markers().isEmpty();
+    return hasNone ? List.of() : store.persistenceIds(sealed().blocks());
+  }
+
+  @Override
+  public long nextWorkMillis() {
+    return Long.MAX_VALUE;
+  }
+
+  @Override
+  public void stop() {
+    store.stop();
+  }
+
+  @Override
+  public void release() {
     charge(0);
   }
 }
