@@ -2,6 +2,7 @@ package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -174,6 +175,13 @@ class AllNodesTest {
 
     assertThat(first.post(504, "/message/cancel?topic=stopped&key=k").toString())
         .contains("start or remove it");
+
+    Path nsqdFile = data.resolve("nsqd.dat"); // ends the startup, because the store has topics
+    Files.writeString(nsqdFile, "{\"topics\":[{\"name\":\"old\",\"channels\":[]}]}");
+    assertThatThrownBy(third::startAgain).hasMessageContaining("already has topics");
+    awaitStatuses("away", "up", "up");
+    first.post(504, "/message/cancel?topic=stopped&key=k");
+    Files.delete(nsqdFile);
 
     var unused = third.startAgain();
     awaitStatuses("up", "up", "up");

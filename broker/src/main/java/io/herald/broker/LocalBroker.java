@@ -599,7 +599,7 @@ public final class LocalBroker implements Broker {
               return shared
                   .knownChannels()
                   .otherNodes()
-                  .map(this::announceReminders)
+                  .map(this::leaveUnlessDeferred)
                   .orElse(CompletableFuture.completedFuture(null));
             })
         .thenCompose(
@@ -610,7 +610,7 @@ public final class LocalBroker implements Broker {
   }
 
   /** If in doubt, this node has deferred messages. It does not wake idle topics to find out. */
-  private CompletableFuture<Void> announceReminders(OtherNodes others) {
+  private CompletableFuture<Void> leaveUnlessDeferred(OtherNodes others) {
     Set<TopicName> unfinished = Set.copyOf(stats.unfinished());
     CompletionStage<Boolean> mayHaveAny =
         CompletableFuture.completedFuture(!recovered().toCompletableFuture().isDone());
@@ -628,8 +628,8 @@ public final class LocalBroker implements Broker {
             true)
         .thenAccept(
             isAny -> {
-              if (isAny) {
-                others.awaitReturn();
+              if (!isAny) {
+                others.leaveOnStop();
               }
             });
   }

@@ -99,8 +99,8 @@ record KeyCancellations(ActorSystem<?> system, ClusterView cluster) implements O
   }
 
   @Override
-  public void awaitReturn() {
-    cluster.stayMember();
+  public void leaveOnStop() {
+    cluster.stayMember(false);
   }
 
   private CompletionStage<Done> ask(String node, TopicName topic, List<String> keys) {

@@ -90,6 +90,8 @@ final class NodeLookups implements KnownChannels {
     lookupds = new Nsqlookupds(system, settings.lookup().lookupdTcpAddress(), timing);
     settingsSync = new TopicSettingsSync(system, () -> cluster.others(system.address()));
     cancellations = new KeyCancellations(system, cluster);
+    // Only a complete drain can show that an independent node has no deferred messages.
+    cluster.stayMember(!settings.store().store().isShared());
   }
 
   LookupRegistry registry() {

@@ -17,6 +17,9 @@ public interface OtherNodes {
   /** Cancels by partition keys wherever possible, and fails unless every node has confirmed. */
   CompletionStage<Done> cancel(TopicName topic, List<String> keys);
 
-  /** Makes their cancellations fail while this node is stopped, because they would miss it. */
-  void awaitReturn();
+  /**
+   * Lets this node leave the cluster when it stops, because it has no deferred messages. Otherwise,
+   * their cancellations fail while it is stopped, because they would miss it.
+   */
+  void leaveOnStop();
 }

@@ -143,9 +143,9 @@ public final class ClusterView implements Membership {
             });
   }
 
-  /** Makes the other nodes list this one after it has stopped, until it returns or is removed. */
-  public void stayMember() {
-    peers.tell(Peers.StayMember.INSTANCE);
+  /** Whether the other nodes list this one after it has stopped, until it returns or is removed. */
+  public void stayMember(boolean stays) {
+    peers.tell(new Peers.StayMember(stays));
   }
 
   private CompletionStage<Done> leave() {

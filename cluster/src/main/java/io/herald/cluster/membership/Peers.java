@@ -144,10 +144,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
   /** Replaces {@link Leaving} if the node must stay a member while it is stopped. */
   record Away(NodeId from) implements Command, NodeMessage {}
 
-  /** Makes this node send {@link Away} when it stops. */
-  enum StayMember implements Command {
-    INSTANCE
-  }
+  /** Whether this node sends {@link Away} when it stops. */
+  record StayMember(boolean stays) implements Command {}
 
   /** Reports that an operator has permanently removed a node, or that its address has changed. */
   record Forget(String address) implements Command, NodeMessage {}
@@ -291,8 +289,8 @@ final class Peers extends AbstractOnMessageBehavior<Peers.Command> {
       onLeaving(leaving.from(), registered.contains(leaving.from().address()));
     } else if (command instanceof Away away) {
       onLeaving(away.from(), true);
-    } else if (command == StayMember.INSTANCE) {
-      staysMember = true;
+    } else if (command instanceof StayMember stay) {
+      staysMember = stay.stays();
     } else if (command instanceof Forget forget) {
       forget(forget);
     } else if (command instanceof ForgetEverywhere forget) {
