@@ -1,6 +1,7 @@
 package io.herald.apps;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -23,6 +24,7 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -38,6 +40,10 @@ import org.junit.jupiter.api.io.TempDir;
 /** Deduplication keys and publisher addresses of a complete node, over TCP and HTTP. */
 class IdempotentPublishTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(30);
+  private static final String EVENT_BATCH = "application/cloudevents-batch+json";
+  private static final String EVENT =
+      """
+      {"specversion":"1.0","type":"t","source":"s","id":"%s","partitionkey":"k%d"}""";
 
   @TempDir private Path directory;
 
@@ -125,6 +131,28 @@ class IdempotentPublishTest {
       assertThat(isRepeat(retry)).as(each.getKey()).isTrue();
       assertThat(id(retry)).isEqualTo(each.getValue());
     }
+  }
+
+  @Test
+  void aBatchOfEventsIsStoredOnceAcrossExpansions() throws Exception {
+    List<String> batches = new ArrayList<>();
+    Map<String, String> ids = new TreeMap<>();
+    post("/topic/create?topic=grown", "");
+    for (int partitions : List.of(1, 2, 3, 6)) {
+      post("/topic/partition/expand?topic=grown&partition_num=" + partitions, "");
+      batches.add("batch" + partitions);
+      for (String batch : batches) {
+        String events =
+            IntStream.range(0, 12)
+                .mapToObj(n -> EVENT.formatted(batch + "-" + n, n))
+                .collect(joining(",", "[", "]"));
+        HttpResponse<String> response =
+            post("/mpub?topic=grown&once=" + batch, events, "Content-Type", EVENT_BATCH);
+        assertThat(isRepeat(response)).as(batch).isEqualTo(ids.containsKey(batch));
+        assertThat(id(response)).isEqualTo(ids.computeIfAbsent(batch, first -> id(response)));
+      }
+    }
+    assertThat(messages("grown", 48)).hasSize(48);
   }
 
   @Test

@@ -1,7 +1,6 @@
 package io.herald.http;
 
 import static io.herald.protocol.command.PublishParameters.SKIP_OVERSIZED;
-import static java.util.Comparator.comparingLong;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
@@ -10,10 +9,12 @@ import akka.http.javadsl.model.headers.RawHeader;
 import akka.util.ByteString;
 import io.herald.broker.Broker;
 import io.herald.broker.request.Cancellation;
-import io.herald.broker.request.OrderingRules.Expanded;
+import io.herald.broker.request.FindKeys;
+import io.herald.broker.request.FindKeys.KeysFound;
 import io.herald.broker.request.PartitionRequest.AwaitPartition;
-import io.herald.broker.request.PartitionRequest.ShowExpansion;
 import io.herald.broker.request.Published;
+import io.herald.broker.request.ShowConfig;
+import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
@@ -28,6 +29,7 @@ import io.herald.http.server.EventHeaders;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpRuntime;
+import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
 import io.herald.protocol.message.DedupKey;
@@ -38,6 +40,7 @@ import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -46,8 +49,8 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
-import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * /pub and /mpub, with nsqd's checks in nsqd's order and the options of {@link PublishParameters};
@@ -578,42 +581,58 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
 
     /** Publishes a batch of events. Only different keys can put them in different partitions. */
     private CompletionStage<Done> publishEvents(MessageSplitter.Events events, boolean whole) {
+      EventParts parts = new EventParts(events.keys, events.messages.take());
       if (options.isRouted()
           || events.keys.stream().filter(key -> !key.isEmpty()).distinct().count() < 2) {
-        return publishParts(events, whole, key -> 0);
+        return publishParts(events, parts, 1, whole);
       }
       return broker
           .createTopic(topic, 0, false)
-          .thenCompose(done -> broker.ask(topic, new ShowExpansion(), options.cancellation()))
+          .thenCompose(done -> broker.ask(topic, new ShowConfig(), options.cancellation()))
+          .thenApply(results -> results.as(ConfigShown.class).get(0).spec())
           .thenComposeAsync(
-              results ->
-                  publishParts(events, whole, results.as(Expanded.class).get(0)::partitionOf),
+              spec ->
+                  findStored(parts, spec)
+                      .thenCompose(
+                          done -> publishParts(events, parts, spec.keyPartitions(), whole)),
+              runtime.executor());
+    }
+
+    private CompletionStage<?> findStored(EventParts parts, TopicSpec spec) {
+      Optional<DedupKey> once = options.metadata().key();
+      return once.isPresent() && spec.hasMovedKeys() && spec.expandedMillis() > 0
+          ? parts.findStored(spec.keyPartitions(), once.get(), this::firstKnown)
+          : DONE;
+    }
+
+    /** A key counts as known while it is being stored, because its partition decides the retry. */
+    private CompletionStage<Integer> firstKnown(List<DedupKey> keys) {
+      return broker
+          .ask(topic, new FindKeys(keys), options.cancellation())
+          .thenApplyAsync(
+              results -> {
+                Collection<KeysFound> all = results.as(KeysFound.class).values();
+                return IntStream.range(0, keys.size())
+                    .filter(n -> all.stream().anyMatch(in -> in.ids().get(n) != MessageId.NONE))
+                    .findFirst()
+                    .orElse(-1);
+              },
               runtime.executor());
     }
 
     private CompletionStage<Done> publishParts(
-        MessageSplitter.Events events, boolean whole, ToIntFunction<String> partitionOf) {
-      List<byte[]> bodies = events.messages.take();
-      String firstKey = events.keys.stream().filter(key -> !key.isEmpty()).findFirst().orElse("");
-      Map<Integer, List<Integer>> byPartition = new LinkedHashMap<>();
-      for (int n = 0; n < bodies.size(); n++) {
-        String key = events.keys.get(n).isEmpty() ? firstKey : events.keys.get(n);
-        byPartition.computeIfAbsent(partitionOf.applyAsInt(key), none -> new ArrayList<>()).add(n);
-      }
-      isReordered = byPartition.size() > 1;
+        MessageSplitter.Events events, EventParts parts, int keyPartitions, boolean whole) {
+      List<byte[]> bodies = parts.bodies();
+      List<List<Integer>> split = parts.split(keyPartitions);
+      isReordered = split.size() > 1;
       Options ofRequest = options;
       CompletionStage<Done> all = DONE;
-      List<List<Integer>> largestFirst = new ArrayList<>(byPartition.values()); // for the limit
-      largestFirst.sort(
-          comparingLong(part -> -part.stream().mapToLong(n -> bodies.get(n).length).sum()));
-      for (List<Integer> indexes : largestFirst) {
-        String own = events.keys.get(indexes.get(0));
-        String key = own.isEmpty() ? firstKey : own;
+      for (List<Integer> indexes : split) {
         for (List<Integer> part : whole ? List.of(indexes) : pieces(indexes, bodies)) {
           all =
               all.thenCompose(
                   done -> {
-                    options = ofPart(ofRequest, key, events, part);
+                    options = ofPart(ofRequest, events, parts, part);
                     first = part.get(0) == 0 ? null : first; // the response has this part's ID
                     return error != null ? DONE : publish(part.stream().map(bodies::get).toList());
                   });
@@ -633,23 +652,20 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       return pieces;
     }
 
-    /**
-     * The options for some events of one partition. If there are other partitions, the
-     * deduplication key includes the positions, because a retry after an expansion may group the
-     * events differently.
-     */
+    /** The options for some events of one partition. */
     private Options ofPart(
-        Options ofRequest, String key, MessageSplitter.Events events, List<Integer> part) {
+        Options ofRequest, MessageSplitter.Events events, EventParts parts, List<Integer> part) {
       Headers.Builder headers = new Headers.Builder();
       for (int n = 0; n < part.size(); n++) {
         String own = ofRequest.isRouted() ? "" : events.keys.get(part.get(n));
         headers.add(Headers.ofFirst(events.headers.get(part.get(n))).withKey(own, 1), n);
       }
       PublishMetadata metadata = ofRequest.metadata().with(headers.build());
-      if (isReordered && metadata.key().isPresent()) {
-        metadata = metadata.once(metadata.key().get().ofPart(part.toString()));
+      if (metadata.key().isPresent()) {
+        metadata = metadata.once(parts.keyOf(part, metadata.key().get()));
       }
-      return ofRequest.with(ofRequest.isRouted() ? ofRequest.key() : key, metadata, "");
+      String key = ofRequest.isRouted() ? ofRequest.key() : parts.keyAt(part.get(0));
+      return ofRequest.with(key, metadata, "");
     }
 
     private CompletionStage<Done> publishRest(List<byte[]> messages, boolean whole) {

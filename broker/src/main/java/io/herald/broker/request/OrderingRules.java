@@ -130,9 +130,6 @@ public final class OrderingRules {
    */
   public record Expanded(int partitions, int keyPartitions, List<String> warnings)
       implements PartitionResult {
-    public int partitionOf(String key) {
-      return TopicSpec.of(keyPartitions).partitionOf(key);
-    }
 
     public static Expanded of(TopicState topic) {
       TopicSpec spec = topic.spec();
