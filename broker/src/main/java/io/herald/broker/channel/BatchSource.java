@@ -4,6 +4,7 @@ import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
+import io.herald.broker.read.ChannelReader;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.DeferredSpan;
@@ -376,14 +377,14 @@ final class BatchSource {
     isAsking = true;
     if (reading == null) {
       long asked = ++request;
-      context.read(ledger.readOffset(), AHEAD_BYTES, reply -> onAnswer(asked, reply));
+      context.locate(ledger.readOffset(), AHEAD_BYTES, reply -> onAnswer(asked, reply));
     } else {
       HistoryReader.Reading from = reading;
       context.when(from.pull(), (pulled, failure) -> onPulled(from, pulled, failure));
       long pull = ++pulls;
       if (isFromArchive) {
         context.after(
-            UnreadableRanges.TIMEOUT_MIN,
+            ChannelReader.TIMEOUT_MIN,
             () -> isLate |= pull == pulls && isAsking && from.equals(reading));
       }
     }
@@ -397,7 +398,7 @@ final class BatchSource {
     long offset = ledger.readOffset();
     if (offset != probedOffset && ledger.consumerCount() == 0 && hasUnread() && batches.isEmpty()) {
       probedOffset = offset;
-      context.read(offset, 0, reply -> awaitsNext |= offset < compactedTo(reply));
+      context.locate(offset, 0, reply -> awaitsNext |= offset < compactedTo(reply));
     }
   }
 
@@ -436,11 +437,10 @@ final class BatchSource {
     }
     isAsking = false;
     isLate = failure != null;
-    if (readingFrom.current().get() == null) {
-      // Compaction has replaced the segment, so this read may lack messages that still exist.
+    if (readingFrom.isReplaced()) {
       stopReading();
     } else if (failure != null) {
-      context.logUnreadable("stored messages", failure);
+      context.logUnreadable(failure);
       stopReading();
       pause();
     } else if (pulled.isPresent()) {

@@ -9,6 +9,7 @@ import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.keeper.StoreErrorLog;
+import io.herald.broker.read.ChannelReader;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.Discards;
 import io.herald.cluster.leadership.LeaderEpoch;
@@ -37,7 +38,8 @@ record ChannelContext(
     ActorRef<PartitionProtocol.Command> partition,
     HistoryReader history,
     WorkSlice work,
-    AtomicInteger pending) {
+    AtomicInteger pending)
+    implements ChannelReader.Host {
 
   Logger log() {
     return actor.getLog();
@@ -75,16 +77,17 @@ record ChannelContext(
   }
 
   /** Logs a failed read, except during a shutdown or if {@link NodeArchive} has logged it. */
-  void logUnreadable(String what, Throwable failure) {
+  @Override
+  public void logUnreadable(Throwable failure) {
     if (NodeArchive.causeOf(failure).isPresent() || shared.directory().isDraining()) {
       return;
     } else if (BrokerException.decodingProblem(failure).isPresent()) {
       hasRead(failure);
     } else if (BrokerException.unwrap(failure) instanceof IOException unreadable) {
       StoreErrorLog.report(
-          spec.toString(), "cannot read " + what + ": " + FileErrors.describe(unreadable));
+          spec.toString(), "cannot read stored messages: " + FileErrors.describe(unreadable));
     } else {
-      log().error("{}: cannot read {}; retrying", spec, what, failure);
+      log().error("{}: cannot read stored messages; retrying", spec, failure);
     }
   }
 
@@ -101,17 +104,28 @@ record ChannelContext(
     actor.getSelf().tell(resumed(next));
   }
 
-  void after(Duration pause, Runnable next) {
+  /** Makes the channel deliver again after the messages in its mailbox, without its timer. */
+  void wake() {
+    if (!work.isWaking) {
+      work.isWaking = true;
+      later(() -> work.isWaking = false);
+    }
+  }
+
+  @Override
+  public void after(Duration pause, Runnable next) {
     pending.incrementAndGet();
     actor.scheduleOnce(pause, actor.getSelf(), resumed(next));
   }
 
-  <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
+  @Override
+  public <T> void when(CompletionStage<T> stage, BiConsumer<T, Throwable> next) {
     pending.incrementAndGet();
     actor.pipeToSelf(stage, (value, failure) -> resumed(() -> next.accept(value, failure)));
   }
 
-  void read(long offset, int aheadBytes, Consumer<ReadReply> next) {
+  @Override
+  public void locate(long offset, int aheadBytes, Consumer<ReadReply> next) {
     pending.incrementAndGet();
     partition.tell(
         new PartitionProtocol.Read(

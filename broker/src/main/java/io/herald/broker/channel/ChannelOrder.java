@@ -3,6 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.KeyOrder;
 import io.herald.broker.delivery.Order;
+import io.herald.broker.read.ChannelReader;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.OnFailure;
@@ -30,13 +31,13 @@ final class ChannelOrder {
   private OrderBy by = OrderBy.NONE;
   private SharedKeyHashes keys;
 
-  ChannelOrder(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
+  ChannelOrder(ChannelContext context, ChannelLedger ledger, ChannelReader reader) {
     this.context = context;
     this.ledger = ledger;
     this.order = ledger.order();
     this.keys = newHashes();
-    this.keyFetch = new MessageFetch(context, unreadable, learning);
-    this.ageFetch = new MessageFetch(context, unreadable, expiring);
+    this.keyFetch = new MessageFetch(context, reader, learning);
+    this.ageFetch = new MessageFetch(context, reader, expiring);
   }
 
   /**
@@ -94,11 +95,6 @@ final class ChannelOrder {
     return ageFetch.isBusy() || ledger.isPaused()
         ? Long.MAX_VALUE
         : expiry.nextMillis(false, order.isAnyStalled());
-  }
-
-  void release() {
-    keyFetch.closeStream();
-    ageFetch.closeStream();
   }
 
   private void checkReminder(long offset, MessageBatch batch) {

@@ -9,6 +9,7 @@ import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.PendingDeadLetters;
+import io.herald.broker.read.ChannelReader;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionResults;
@@ -81,16 +82,13 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
       List<Long> offsets, int idCount, Runnable then, Consumer<BrokerException> rejected) {}
 
   DeadLetterPublisher(
-      ChannelContext context,
-      ChannelLedger ledger,
-      UnreadableRanges unreadable,
-      MessageCopies copies) {
+      ChannelContext context, ChannelLedger ledger, ChannelReader reader, MessageCopies copies) {
     this.copies = copies;
     this.context = context;
     this.spec = context.spec();
     this.ledger = ledger;
     this.deadLetters = ledger.deadLetters();
-    this.fetch = new MessageFetch(context, unreadable, this);
+    this.fetch = new MessageFetch(context, reader, this);
     configure(ChannelSettings.DEFAULTS);
   }
 
@@ -209,7 +207,6 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
 
   /** Releases the memory that was reserved for the dead letters being published. */
   void release() {
-    fetch.closeStream();
     memory().publishes().release(reservedBytes);
     reservedBytes = 0;
   }

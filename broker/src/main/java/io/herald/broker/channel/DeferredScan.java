@@ -1,8 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.delivery.ChannelLedger;
-import io.herald.broker.history.HistoryReader;
-import io.herald.broker.history.ReadReply;
+import io.herald.broker.read.ChannelReader;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.cursor.OffsetRanges;
@@ -18,25 +17,25 @@ import java.util.List;
  * only segments with a due time in the future. Delivery does not depend on it, so it leaves out
  * what it cannot read. Runs in its {@link Channel}.
  */
-final class DeferredScan {
-  private static final int AHEAD_BYTES = 256 * 1024;
-
+final class DeferredScan implements ChannelReader.Visitor {
   /** The longest time that statistics and queries wait for a scan. */
   private static final Duration WAIT_MAX = Duration.ofSeconds(1);
 
   private final ChannelContext context;
   private final ChannelLedger ledger;
+  private final ChannelReader reader;
   private final DeferredAhead deferred;
   private final List<Runnable> waiting = new ArrayList<>(0);
   private DeferredAhead found; // null unless a scan is running
   private OffsetRanges left = OffsetRanges.EMPTY;
   private long includedTo;
   private boolean isAwaited;
-  private HistoryReader.Reading reading; // the latest stream, or null
 
-  DeferredScan(ChannelContext context, ChannelLedger ledger, DeferredAhead deferred) {
+  DeferredScan(
+      ChannelContext context, ChannelLedger ledger, ChannelReader reader, DeferredAhead deferred) {
     this.context = context;
     this.ledger = ledger;
+    this.reader = reader;
     this.deferred = deferred;
   }
 
@@ -69,7 +68,7 @@ final class DeferredScan {
               DeferredAhead.EXACT_MAX, HeapBudget.CHANNELS.of(context.spec().partition().topic()));
       isAwaited = true;
       context.after(WAIT_MAX, this::endWait);
-      proceed();
+      reader.scan(this);
     }
   }
 
@@ -82,23 +81,42 @@ final class DeferredScan {
     }
   }
 
-  /** Frees the memory and the stream of a running scan, because the channel has stopped. */
+  /** Frees the memory of a running scan, because the channel has stopped. */
   void release() {
     if (found != null) {
       found.release();
     }
-    if (reading != null) {
-      reading.cancel();
-    }
   }
 
-  private void proceed() {
+  @Override
+  public long next() {
     skipTo(ledger.readOffset());
-    if (!left.isEmpty()) {
-      long from = left.start(0);
-      context.read(from, AHEAD_BYTES, reply -> onAnswer(from, reply));
-      return;
-    }
+    return left.isEmpty() ? ChannelReader.NONE : left.start(0);
+  }
+
+  @Override
+  public boolean isOptional() {
+    return true;
+  }
+
+  @Override
+  public boolean skips(Segment segment) {
+    return segment.isEvicted()
+        || (!segment.isOpen() && segment.times().lastDueMillis() <= NodeClock.millis());
+  }
+
+  @Override
+  public void missing(long from, long to) {
+    skipTo(to);
+  }
+
+  @Override
+  public void unreadable(long from, long to) {
+    skipTo(to);
+  }
+
+  @Override
+  public void ended() {
     deferred.takeFrom(found, NodeClock.millis());
     deferred.excludeCancelled(ledger.cancelledUnread());
     deferred.exclude(ledger.lost());
@@ -106,48 +124,8 @@ final class DeferredScan {
     endWait();
   }
 
-  private void onAnswer(long from, ReadReply reply) {
-    if (reply instanceof ReadReply.Stored stored && !isWorthReading(stored.current().get())) {
-      skipTo(stored.endOffset());
-    } else if (reply instanceof ReadReply.Stored stored) {
-      reading = context.history().read(stored, from);
-      pull(reading, Math.max(from + 1, stored.endOffset()));
-      return;
-    } else if (reply instanceof ReadReply.Found cached) {
-      cached.batches().forEach(this::add);
-    } else if (reply instanceof ReadReply.Missing missing) {
-      skipTo(missing.nextOffset());
-    }
-    skipTo(from + 1);
-    proceed();
-  }
-
-  private static boolean isWorthReading(Segment segment) {
-    return segment != null
-        && !segment.isEvicted()
-        && (segment.isOpen() || segment.times().lastDueMillis() > NodeClock.millis());
-  }
-
-  /** Reads on to {@code end}, which is the end of the stream's segment. */
-  private void pull(HistoryReader.Reading stream, long end) {
-    context.when(
-        stream.pull(),
-        (batches, failure) -> {
-          boolean isOver = failure != null || batches.isEmpty();
-          if (!isOver) {
-            batches.get().forEach(this::add);
-          }
-          skipTo(isOver ? end : ledger.readOffset());
-          if (!left.isEmpty() && left.start(0) < end) {
-            pull(stream, end);
-          } else {
-            stream.cancel();
-            proceed();
-          }
-        });
-  }
-
-  private void add(MessageBatch batch) {
+  @Override
+  public void batch(MessageBatch batch) {
     long now = NodeClock.millis();
     OffsetRanges wanted = left.within(batch.baseOffset(), batch.endOffset());
     if (!wanted.isEmpty()

@@ -14,6 +14,7 @@ import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.Isolation;
 import io.herald.broker.delivery.Outcomes.Outcome;
 import io.herald.broker.delivery.Redelivery;
+import io.herald.broker.read.ChannelReader;
 import io.herald.broker.request.FailMessages;
 import io.herald.broker.request.Settlement;
 import io.herald.broker.stats.ChannelStats;
@@ -76,7 +77,7 @@ final class Delivery {
   final GiveUps giveUps;
   final ChannelRate rate;
   final DeferredScan deferredScan;
-  final UnreadableRanges unreadable;
+  final ChannelReader reader;
   final DueMessages due;
   private final OrderingMonitor monitor;
   private final MessageFetch redeliveries;
@@ -140,22 +141,22 @@ final class Delivery {
     this.finishDelays = stats.finishDelays;
     this.latency = stats.measureLatency(context.shared().broker()).orElse(null);
     this.durations = context.shared().stats().times();
+    this.reader = new ChannelReader(context, ledger::ackFloor, ledger::readable);
     this.batches = new BatchSource(context, ledger, deferred);
-    this.deferredScan = new DeferredScan(context, ledger, deferred);
-    this.oldest = new OldestMessage(context, ledger, batches, times, this.stats);
+    this.deferredScan = new DeferredScan(context, ledger, reader, deferred);
+    this.oldest = new OldestMessage(context, ledger, reader, batches, times, this.stats);
     this.giveUps = new GiveUps(context, this.stats);
     this.rate = new ChannelRate(context, ledger);
-    this.unreadable = new UnreadableRanges(context, ledger);
-    this.order = new ChannelOrder(context, ledger, unreadable);
+    this.order = new ChannelOrder(context, ledger, reader);
     this.waiting = new WaitingBatches(topic, ledger);
-    this.redeliveries = new MessageFetch(context, unreadable, new Redelivered(), waiting);
+    this.redeliveries = new MessageFetch(context, reader, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
     ledger
         .reminders()
         .use(context.spec().canceled(), offset -> filtered.metadata().headers().keyOf(offset));
-    this.monitor = new OrderingMonitor(context, ledger, stats);
+    this.monitor = new OrderingMonitor(context, ledger, reader, stats);
     this.delayLimit = new DelayLimit(ledger);
-    this.due = new DueMessages(context, ledger, unreadable);
+    this.due = new DueMessages(context, ledger, reader);
     times.copies(due.copies::find);
     this.memory = new ChannelMemory(context, ledger, deferred, times);
     this.deliveryMemory = new DeliveryMemory(topic);
@@ -249,10 +250,9 @@ final class Delivery {
   /** Sends a final message to all consumers. */
   void end(ConnectionMessage last) {
     outboxes.end(last);
-    redeliveries.closeStream();
+    reader.release();
     due.release();
     deferredScan.release();
-    order.release();
     waiting.clear();
     memory.release();
   }
@@ -878,7 +878,7 @@ final class Delivery {
 
   private long obstacles() {
     return Obstacle.SUSPENDED.bitIf(isSuspended || ledger.isPaused())
-        | Obstacle.UNREADABLE.bitIf(batches.isStalled() || !unreadable.isEmpty())
+        | Obstacle.UNREADABLE.bitIf(batches.isStalled() || reader.isAnyUnreadable())
         | Obstacle.RATE_LIMIT.bitIf(isRateLimited() || ledger.isWindowFull())
         | Obstacle.MEMORY.bitIf(awaitedBytes > 0 || ledger.isLowOnMemory())
         | Obstacle.NO_CAPACITY.bitIf(ledger.capacity() == 0)

@@ -2,6 +2,7 @@ package io.herald.broker.channel;
 
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView;
+import io.herald.broker.read.ChannelReader;
 import io.herald.cluster.runtime.HeapBudget;
 
 /**
@@ -18,10 +19,10 @@ final class DueMessages {
   private final LedgerView view;
   private long checkedMillis;
 
-  DueMessages(ChannelContext context, ChannelLedger ledger, UnreadableRanges unreadable) {
+  DueMessages(ChannelContext context, ChannelLedger ledger, ChannelReader reader) {
     this.copies = new MessageCopies(HeapBudget.PREFETCH.of(context.spec().partition().topic()));
-    this.prefetch = new Prefetch(context, ledger, unreadable, copies);
-    this.spans = new SpanReader(context, unreadable, ledger, copies);
+    this.prefetch = new Prefetch(context, ledger, reader, copies);
+    this.spans = new SpanReader(context, reader, ledger, copies);
     this.view = ledger.view();
   }
 
@@ -56,10 +57,8 @@ final class DueMessages {
     return copies.isEmpty() ? Long.MAX_VALUE : checkedMillis + CHECK_MILLIS;
   }
 
-  /** Frees the memory and the streams, because the channel has stopped. */
+  /** Frees the memory, because the channel has stopped. */
   void release() {
-    spans.release();
-    prefetch.release();
     copies.release();
   }
 }

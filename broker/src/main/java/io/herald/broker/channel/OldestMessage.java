@@ -1,7 +1,7 @@
 package io.herald.broker.channel;
 
 import io.herald.broker.delivery.ChannelLedger;
-import io.herald.broker.history.ReadReply;
+import io.herald.broker.read.ChannelReader;
 import io.herald.broker.stats.Count;
 import io.herald.broker.stats.Counts;
 import io.herald.cluster.runtime.NodeClock;
@@ -12,7 +12,6 @@ import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.Origins;
 import io.herald.protocol.message.Origins.Origin;
 import java.util.Arrays;
-import java.util.Optional;
 import java.util.function.LongFunction;
 import java.util.stream.IntStream;
 
@@ -26,6 +25,7 @@ final class OldestMessage {
 
   private final ChannelContext context;
   private final ChannelLedger ledger;
+  private final ChannelReader reader;
   private final BatchSource batches;
   private final PublishTimes times;
   private final Counts shown; // the metrics in which Count.OLDEST is set
@@ -37,11 +37,13 @@ final class OldestMessage {
   OldestMessage(
       ChannelContext context,
       ChannelLedger ledger,
+      ChannelReader reader,
       BatchSource batches,
       PublishTimes times,
       Counts shown) {
     this.context = context;
     this.ledger = ledger;
+    this.reader = reader;
     this.batches = batches;
     this.times = times;
     this.shown = shown;
@@ -92,37 +94,17 @@ final class OldestMessage {
       shown.set(Count.OLDEST, nanos);
     } else {
       isReading = true;
-      read(offset);
+      reader.first(offset, this::onRead);
     }
   }
 
-  private void read(long offset) {
-    context.read(offset, 0, reply -> onReply(offset, reply));
-  }
-
-  private void onReply(long offset, ReadReply reply) {
-    if (reply instanceof ReadReply.Found found) {
-      onBatch(offset, Optional.of(found.first()));
-    } else if (reply instanceof ReadReply.Stored stored) {
-      context.when(
-          context.history().readOne(stored, offset),
-          (batch, failure) -> {
-            isUnreadable = failure != null;
-            context.hasRead(failure);
-            onBatch(offset, failure == null ? batch : Optional.empty());
-          });
-    } else if (reply instanceof ReadReply.Missing missing && missing.nextOffset() > offset) {
-      read(missing.nextOffset()); // skip deleted messages, as the channel will
-    } else {
-      isReading = false;
-    }
-  }
-
-  private void onBatch(long offset, Optional<MessageBatch> batch) {
+  private void onRead(long offset, MessageBatch batch, Throwable failure) {
     isReading = false;
-    if (batch.isPresent()) {
-      times.note(batch.get());
-      show(Math.max(offset, batch.get().baseOffset()));
+    isUnreadable = failure != null;
+    context.hasRead(failure);
+    if (batch != null) {
+      times.note(batch);
+      show(offset);
     }
   }
 

@@ -10,7 +10,7 @@ import static io.herald.broker.stats.Count.WAITING_FOR_KEY;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView;
 import io.herald.broker.delivery.LedgerView.Ordering;
-import io.herald.broker.history.ReadReply;
+import io.herald.broker.read.ChannelReader;
 import io.herald.broker.stats.ChannelStats;
 import io.herald.broker.stats.Counts;
 import io.herald.cluster.runtime.NodeClock;
@@ -43,6 +43,7 @@ final class OrderingMonitor {
   private static final LogLimit NODE_LIMIT = new LogLimit(10, QUIET);
 
   private final ChannelContext context;
+  private final ChannelReader reader;
   private final LedgerView view;
   private final ChannelStats channel;
   private final Counts stats;
@@ -51,7 +52,9 @@ final class OrderingMonitor {
   private final LogLimit blockedLog = new LogLimit(QUIET);
   private Ordering published; // null until the first update
 
-  OrderingMonitor(ChannelContext context, ChannelLedger ledger, ChannelStats channel) {
+  OrderingMonitor(
+      ChannelContext context, ChannelLedger ledger, ChannelReader reader, ChannelStats channel) {
+    this.reader = reader;
     this.context = context;
     this.view = ledger.view();
     this.channel = channel;
@@ -91,19 +94,7 @@ final class OrderingMonitor {
 
   /** Reads a message to find its key, of which only the hash is in memory, and logs a warning. */
   private void warn(long offset, String format) {
-    context.read(
-        offset,
-        0,
-        reply -> {
-          if (reply instanceof ReadReply.Stored stored) {
-            context.when(
-                context.history().readOne(stored, offset),
-                (batch, failure) ->
-                    warn(offset, format, failure == null ? batch.orElse(null) : null));
-          } else {
-            warn(offset, format, reply instanceof ReadReply.Found found ? found.first() : null);
-          }
-        });
+    reader.first(offset, (found, batch, failure) -> warn(offset, format, batch));
   }
 
   /** Logs the warning, without the key if {@code batch} is null. */

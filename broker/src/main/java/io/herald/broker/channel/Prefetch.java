@@ -3,6 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerView;
 import io.herald.broker.delivery.LedgerView.MessageState.Place;
+import io.herald.broker.read.ChannelReader;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
 import java.util.Arrays;
@@ -33,14 +34,11 @@ final class Prefetch implements MessageFetch.Receiver {
   private long bytesMax; // for the current pass
 
   Prefetch(
-      ChannelContext context,
-      ChannelLedger ledger,
-      UnreadableRanges unreadable,
-      MessageCopies copies) {
+      ChannelContext context, ChannelLedger ledger, ChannelReader reader, MessageCopies copies) {
     this.ledger = ledger;
     this.view = ledger.view();
     this.copies = copies;
-    this.fetch = new MessageFetch(context, unreadable, this);
+    this.fetch = new MessageFetch(context, reader, this);
   }
 
   /** Records that a message had to be read for its redelivery. */
@@ -115,9 +113,5 @@ final class Prefetch implements MessageFetch.Receiver {
   @Override
   public void roundEnded() {
     skipped = 0; // the redeliveries during the pass say nothing about the next ones
-  }
-
-  void release() {
-    fetch.closeStream();
   }
 }

@@ -3,8 +3,7 @@ package io.herald.broker.channel;
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.ParkedMessages;
 import io.herald.broker.delivery.ParkedMessages.Scan;
-import io.herald.broker.history.HistoryReader;
-import io.herald.broker.history.ReadReply;
+import io.herald.broker.read.ChannelReader;
 import io.herald.protocol.message.MessageBatch;
 import java.util.TreeMap;
 
@@ -14,26 +13,19 @@ import java.util.TreeMap;
  * keeps {@link SpanCopies} for the span's next scans. Runs in its {@link Channel}.
  */
 final class SpanReader {
-  private static final int AHEAD_BYTES = 256 * 1024;
-
   /** After this many scans from copies, the channel does other work. */
   private static final int REPLAYS_MAX = 16;
 
   private final ChannelContext context;
-  private final UnreadableRanges unreadable;
+  private final ChannelReader reader;
   private final ChannelLedger ledger;
   private final ParkedMessages parked;
   private final MessageCopies cache;
   private final TreeMap<Long, SpanCopies> copied = new TreeMap<>(); // by the span's first offset
-  private HistoryReader.Reading reading; // the latest stream, or null
-  private boolean isWaking;
 
   SpanReader(
-      ChannelContext context,
-      UnreadableRanges unreadable,
-      ChannelLedger ledger,
-      MessageCopies cache) {
-    this.unreadable = unreadable;
+      ChannelContext context, ChannelReader reader, ChannelLedger ledger, MessageCopies cache) {
+    this.reader = reader;
     this.context = context;
     this.ledger = ledger;
     this.parked = ledger.parked();
@@ -49,13 +41,13 @@ final class SpanReader {
       }
       SpanCopies known = copied.remove(scan.from());
       if (known == null || releaseIfObsolete(known)) {
-        new LogScan(scan, new SpanCopies(cache, shareBytes(scan), nowMillis)).proceed();
+        reader.scan(new LogScan(scan, new SpanCopies(cache, shareBytes(scan), nowMillis)));
         return;
       }
       known.replay(scan);
       load(scan, known);
       var unused = ledger.redeliverable(nowMillis); // the next scan depends on what is queued
-      wake();
+      context.wake();
     }
   }
 
@@ -83,14 +75,6 @@ final class SpanReader {
     }
   }
 
-  /** Makes the channel deliver what has been loaded, without waiting for its timer. */
-  private void wake() {
-    if (!isWaking) {
-      isWaking = true;
-      context.later(() -> isWaking = false);
-    }
-  }
-
   /** Evicts the copies of spans that were removed or changed, for example by a seek. */
   void evictObsolete() {
     copied.values().removeIf(this::releaseIfObsolete);
@@ -111,98 +95,49 @@ final class SpanReader {
     }
   }
 
-  /** Closes the stream from the store, if one is open, because the channel has stopped. */
-  void release() {
-    if (reading != null) {
-      reading.cancel();
-    }
-  }
-
   /** A scan that reads the log. */
-  private final class LogScan {
+  private final class LogScan implements ChannelReader.Visitor {
     private final Scan scan;
     private final SpanCopies copies;
+    private boolean hasFailed;
 
     LogScan(Scan scan, SpanCopies copies) {
       this.scan = scan;
       this.copies = copies;
     }
 
-    void proceed() {
-      if (scan.isComplete()) {
-        load(scan, copies);
-      } else {
-        context.read(scan.position(), AHEAD_BYTES, this::onAnswer);
-      }
+    @Override
+    public long next() {
+      return hasFailed || scan.isComplete() ? ChannelReader.NONE : scan.position();
     }
 
-    private void onAnswer(ReadReply reply) {
-      if (reply instanceof ReadReply.Stored stored) {
-        open(stored);
-        return;
-      }
-      if (reply instanceof ReadReply.Found found) {
-        found.batches().forEach(this::add);
-      } else if (reply instanceof ReadReply.Missing missing) {
-        scan.skipTo(Math.max(missing.nextOffset(), scan.position() + 1));
-      }
-      proceed();
+    @Override
+    public long end() {
+      return scan.to();
     }
 
-    private void open(ReadReply.Stored stored) {
-      long from = scan.position();
-      long readableFrom = unreadable.endOf(stored, from);
-      if (readableFrom > from) {
-        parked.unreadable(scan, readableFrom);
-        copies.release();
-      } else {
-        pull(stored, from, context.history().read(stored.below(scan.to()), from));
-      }
-    }
-
-    private void pull(ReadReply.Stored stored, long from, HistoryReader.Reading stream) {
-      reading = stream;
-      unreadable.await(
-          stored,
-          scan.position(),
-          stream.pull(),
-          batches -> {
-            batches.ifPresent(all -> all.forEach(this::add));
-            if (batches.isPresent() && !scan.isComplete()) {
-              pull(stored, from, stream);
-            } else {
-              stream.cancel();
-              context.read(from, 0, reply -> onChecked(stored, from, reply));
-            }
-          },
-          () -> {
-            stream.cancel();
-            proceed();
-          });
-    }
-
-    private void add(MessageBatch batch) {
+    @Override
+    public void batch(MessageBatch batch) {
       if (batch.metadata().isFor(context.spec().name())) {
         copies.read(scan, batch);
       }
       scan.skipTo(batch.endOffset());
     }
 
-    /**
-     * Continues the scan, or abandons it if the segment was replaced during the read. The read may
-     * then have skipped messages that still exist, which must not be reported as lost.
-     */
-    private void onChecked(ReadReply.Stored read, long from, ReadReply now) {
-      if (now instanceof ReadReply.Stored stored
-          && stored.persistenceId().equals(read.persistenceId())) {
-        if (scan.position() == from) {
-          scan.skipTo(Math.max(read.endOffset(), from + 1));
-        }
-        proceed();
-      } else {
-        parked.abandon(scan);
-        copies.release();
-      }
+    @Override
+    public void missing(long from, long to) {
+      scan.skipTo(to);
+    }
+
+    @Override
+    public void unreadable(long from, long to) {
+      hasFailed = true;
+      parked.unreadable(scan, to); // which makes it invalid, so that nothing is loaded
+    }
+
+    @Override
+    public void ended() {
+      load(scan, copies);
     }
   }
 }

@@ -11,6 +11,7 @@ final class WorkSlice {
   /** The cost of handling a message without looking at its content. */
   static final int MESSAGE_UNITS = 16;
 
+  boolean isWaking; // a message of ChannelContext.wake is in the mailbox
   private long spent;
   private long beganAt;
   private boolean isRenewing;

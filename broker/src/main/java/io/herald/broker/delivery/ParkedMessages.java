@@ -264,7 +264,7 @@ public final class ParkedMessages {
 
   /**
    * Starts loading the deferred messages that are due first from the log; returns null if it is too
-   * early. Report the outcome with {@link #load}, {@link #abandon} or {@link #unreadable}.
+   * early. Report the outcome with {@link #load} or {@link #unreadable}.
    */
   public Scan beginScan(long nowMillis) {
     timeIs(nowMillis);
@@ -320,12 +320,6 @@ public final class ParkedMessages {
         && now.to() == left.to()
         && now.dueMillis() == left.dueMillis()
         && now.dueOffset() == left.dueOffset();
-  }
-
-  public void abandon(Scan failed) {
-    if (failed.equals(scan)) {
-      scan = null;
-    }
   }
 
   /**

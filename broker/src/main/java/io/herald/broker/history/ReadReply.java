@@ -40,24 +40,6 @@ public sealed interface ReadReply {
       Function<Segment, ArchiveException> onMissing)
       implements ReadReply {
 
-    /** A location without an index. */
-    public Stored(
-        String persistenceId,
-        long fromSequenceNr,
-        long endOffset,
-        long eventMessagesMax,
-        Supplier<Segment> current,
-        Function<Segment, ArchiveException> onMissing) {
-      this(
-          persistenceId,
-          fromSequenceNr,
-          endOffset,
-          eventMessagesMax,
-          OffsetIndex.EMPTY,
-          current,
-          onMissing);
-    }
-
     /**
      * No later event starts below {@code endOffset}. Without this bound, the store would read and
      * decompress ahead, which can cost several times as much as a short read itself.
@@ -86,6 +68,11 @@ public sealed interface ReadReply {
     Stored from(long sequenceNr) {
       return new Stored(
           persistenceId, sequenceNr, endOffset, eventMessagesMax, index, current, onMissing);
+    }
+
+    /** Whether the segment has left the manifest, so that a read may lack existing messages. */
+    public boolean isReplaced() {
+      return current.get() == null;
     }
 
     public boolean isArchived() {

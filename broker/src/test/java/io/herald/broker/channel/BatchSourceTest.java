@@ -15,6 +15,7 @@ import io.herald.cluster.leadership.SoleLeader;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.ChannelSettings;
 import io.herald.config.TopicSettings;
+import io.herald.persistence.partition.OffsetIndex;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
@@ -119,7 +120,8 @@ class BatchSourceTest {
       consumer.expectSubscribed();
       consumer.ready(1);
       var replaced =
-          new ReadReply.Stored(world.id.segmentPersistenceId(1), 1, 1, 1, () -> null, null);
+          new ReadReply.Stored(
+              world.id.segmentPersistenceId(1), 1, 1, 1, OffsetIndex.EMPTY, () -> null, null);
       channel.tell(nextRead(partition).wrap().apply(replaced));
       assertThat(nextRead(partition).offset()).isZero();
     }
@@ -138,7 +140,8 @@ class BatchSourceTest {
       channel.tell(new ChannelProtocol.Subscribe(0, consumer.consumer()));
       consumer.expectSubscribed();
       consumer.ready(1);
-      var unreadable = new ReadReply.Stored(null, 1, 1, 1, () -> Segment.open(1, 0), null);
+      var unreadable =
+          new ReadReply.Stored(null, 1, 1, 1, OffsetIndex.EMPTY, () -> Segment.open(1, 0), null);
       channel.tell(nextRead(partition).wrap().apply(unreadable));
       PartitionProtocol.Read retry = nextRead(partition);
       world.shared.directory().drain();

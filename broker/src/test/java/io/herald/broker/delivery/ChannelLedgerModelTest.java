@@ -226,7 +226,8 @@ class ChannelLedgerModelTest {
     if (scan == null) {
       scan = ledger.parked().beginScan(model.now);
     } else if (random.nextInt(20) == 0) {
-      ledger.parked().abandon(scan);
+      ledger.parked().unreadable(scan, scan.to());
+      ledger.readable(scan.from(), scan.to());
       scan = null;
     } else {
       while (!scan.isComplete()) {

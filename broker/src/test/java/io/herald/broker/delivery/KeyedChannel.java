@@ -416,14 +416,10 @@ final class KeyedChannel {
   private void scan() {
     Scan scan = ledger.parked().beginScan(now);
     OffsetRanges needed =
-        scan == null ? OffsetRanges.EMPTY : unreadable.within(scan.from(), Long.MAX_VALUE);
+        scan == null ? OffsetRanges.EMPTY : unreadable.within(scan.from(), scan.to());
     if (!needed.isEmpty()) {
       scan.skipTo(needed.start(0));
-      if (scan.isComplete()) {
-        ledger.parked().abandon(scan);
-      } else {
-        ledger.parked().unreadable(scan, needed.end(0));
-      }
+      ledger.parked().unreadable(scan, needed.end(0));
     } else if (scan != null) {
       int count = (int) (log.size() - scan.from());
       Deferrals deferrals = deferrals(scan.from(), log.size());

@@ -45,7 +45,7 @@ class HistoryReaderTest {
   private static final byte[] FRAMES = new byte[100 << 10];
   private static final NodeArchive NO_ARCHIVE = NodeArchive.none(new ArchiveStats());
   private static final ReadReply.Stored SEGMENT =
-      new ReadReply.Stored("segment", 1, EVENTS, 1, () -> null, null);
+      new ReadReply.Stored("segment", 1, EVENTS, 1, OffsetIndex.EMPTY, () -> null, null);
   private static final ActorSystem SYSTEM =
       ActorSystem.create("history", ConfigFactory.defaultReference());
 
@@ -137,7 +137,8 @@ class HistoryReaderTest {
             NO_ARCHIVE,
             Materializer.matFromSystem(SYSTEM),
             new ReadMemory(budget));
-    ReadReply.Stored searched = new ReadReply.Stored("slow", 1, EVENTS, 1, () -> null, null);
+    ReadReply.Stored searched =
+        new ReadReply.Stored("slow", 1, EVENTS, 1, OffsetIndex.EMPTY, () -> null, null);
     List<CompletionStage<Boolean>> scans =
         IntStream.range(0, 10).mapToObj(n -> slow.scanForClient(searched, batch -> true)).toList();
     assertThat(result(rest(slow.read(SEGMENT, 0), new ArrayList<>()))).hasSize(EVENTS);
@@ -178,7 +179,7 @@ class HistoryReaderTest {
     ArchivedCopy copy = new ArchivedCopy(1, 1, 1, true, 1);
     Segment segment =
         new Segment(1, 0, EVENTS, 1, SegmentTimes.NONE, OffsetIndex.EMPTY, 0, 0, copy);
-    return new ReadReply.Stored("evicted", 1, EVENTS, 1, () -> segment, null);
+    return new ReadReply.Stored("evicted", 1, EVENTS, 1, OffsetIndex.EMPTY, () -> segment, null);
   }
 
   @Test
@@ -194,6 +195,7 @@ class HistoryReaderTest {
                     1,
                     segment.endOffset(),
                     segment.eventMessagesMax(),
+                    OffsetIndex.EMPTY,
                     () -> segment,
                     null)));
     CompletionStage<ReadMemory.Permit> second = memory.reserve(SEGMENT);
@@ -237,7 +239,8 @@ class HistoryReaderTest {
 
   @Test
   void readsThatFailOrAreCancelledReleaseTheirMemory() {
-    ReadReply.Stored damaged = new ReadReply.Stored("damaged", 1, EVENTS, 1, () -> null, null);
+    ReadReply.Stored damaged =
+        new ReadReply.Stored("damaged", 1, EVENTS, 1, OffsetIndex.EMPTY, () -> null, null);
     for (int n = 0; n < 10; n++) {
       assertThatThrownBy(() -> result(reader.readOne(damaged, 0))).hasMessageContaining("unread");
       assertThatThrownBy(() -> result(reader.read(damaged, 0).pull()))
