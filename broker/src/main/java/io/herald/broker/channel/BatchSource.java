@@ -32,7 +32,7 @@ import java.util.TreeSet;
  *   readOffset may be anywhere                                          tail
  * </pre>
  */
-final class BatchSource {
+final class BatchSource implements ChannelParts.Part {
   /** Bytes requested per read, so that small batches are not read one at a time. */
   private static final int AHEAD_BYTES = 64 * 1024;
 
@@ -49,6 +49,9 @@ final class BatchSource {
 
   /** How often an idle channel checks whether it must drop its buffered batches to free memory. */
   private static final long CHECK_MILLIS = 1000;
+
+  /** An unread message that becomes due only changes the statistics, so that may happen late. */
+  private static final long COUNTERS_LATE_MILLIS = 500;
 
   private final ChannelContext context;
   private final HeapBudget budget;
@@ -164,7 +167,7 @@ final class BatchSource {
   /** Drops the buffered batches, and stops counting lost messages as deferred. */
   void offsetsLost() {
     deferred.exclude(ledger.lost());
-    clear();
+    release();
   }
 
   /**
@@ -214,11 +217,6 @@ final class BatchSource {
         .gapsWithin(ledger.readOffset(), readableTo);
   }
 
-  /** When the next unread deferred message is due, in epoch ms; Long.MAX_VALUE if there is none. */
-  long nextDueMillis() {
-    return hasUnread() ? deferred.nextDueMillis() : Long.MAX_VALUE;
-  }
-
   boolean hasUnread() {
     return ledger.readOffset() < readableTo;
   }
@@ -249,7 +247,8 @@ final class BatchSource {
   }
 
   /** Discards the buffered batches, and cancels any read in progress. */
-  void clear() {
+  @Override
+  public void release() {
     batches.clear();
     bufferedBytes = 0;
     countedBytes = budget.recountChannel(countedBytes, 0);
@@ -272,9 +271,17 @@ final class BatchSource {
     return batches.isEmpty();
   }
 
-  /** When {@link #readAhead} must be called again, in epoch milliseconds. */
-  long nextCheckMillis() {
-    return countedBytes == 0 ? Long.MAX_VALUE : NodeClock.millis() + CHECK_MILLIS;
+  @Override
+  public long nextWakeMillis() {
+    long due = hasUnread() ? deferred.nextDueMillis() : Long.MAX_VALUE;
+    return Math.min(
+        due == Long.MAX_VALUE ? due : due + COUNTERS_LATE_MILLIS,
+        countedBytes == 0 ? Long.MAX_VALUE : NodeClock.millis() + CHECK_MILLIS);
+  }
+
+  @Override
+  public boolean mustStayInMemory() {
+    return !unreadDeferrals().isEmpty();
   }
 
   /**
@@ -289,12 +296,12 @@ final class BatchSource {
         && first.count() > 1
         && first.contains(ledger.readOffset())
         && isBudgetLow(0)) {
-      clear();
+      release();
       buffer(first.from(ledger.readOffset()).prefix(KEPT_BYTES).compacted());
       countedBytes = budget.recountChannel(countedBytes, bufferedBytes);
     }
     if (countedBytes > 0 && !budget.fits(0)) {
-      clear();
+      release();
       // Retry later, but only if a ready consumer would accept the discarded messages.
       if (ledger.wantsUnread() && !context.work().isOver()) {
         pause();

@@ -18,7 +18,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * Charges a channel's per-message state to {@link HeapBudget#CHANNELS}, limits that state as the
  * budget fills up, and logs when a limit takes effect. Runs in its {@link Channel}.
  */
-final class ChannelMemory {
+final class ChannelMemory implements ChannelParts.Part {
 
   private static final LogLimit THROTTLED_LOG = new LogLimit(Duration.ofMinutes(1));
   private static final LogLimit ORDER_LOG = new LogLimit(Duration.ofMinutes(1));
@@ -153,7 +153,8 @@ final class ChannelMemory {
    * Whether the channel uses too much memory to be passivated. Passivation releases the channel's
    * share of the budget. Many large channels could then restart at once and exceed the budget.
    */
-  boolean mustStayCharged() {
+  @Override
+  public boolean mustStayInMemory() {
     return ledger.waitingCount() > IDLE_MESSAGES;
   }
 
@@ -204,7 +205,8 @@ final class ChannelMemory {
         .formatted(largest.context.spec().name(), largest.content.advice);
   }
 
-  void release() {
+  @Override
+  public void release() {
     deferred.release();
     count(0);
   }

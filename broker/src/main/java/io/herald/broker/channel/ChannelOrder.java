@@ -17,7 +17,7 @@ import java.util.stream.LongStream;
  * a recovery or a change of {@code order-by}, and to check waiting messages against the TTL. Runs
  * in its {@link Channel}.
  */
-final class ChannelOrder {
+final class ChannelOrder implements ChannelParts.Part {
   private static final int ROUND_MAX = 8192;
 
   private final ChannelContext context;
@@ -90,8 +90,8 @@ final class ChannelOrder {
     expiry.foundExpired();
   }
 
-  /** When {@link #proceed} must next be called, in epoch milliseconds. */
-  long nextWakeMillis() {
+  @Override
+  public long nextWakeMillis() {
     return ageFetch.isBusy() || ledger.isPaused()
         ? Long.MAX_VALUE
         : expiry.nextMillis(false, order.isAnyStalled());
@@ -205,12 +205,6 @@ final class ChannelOrder {
     @Override
     public boolean lost(long offset) {
       return order.lose(offset);
-    }
-
-    @Override
-    public void unreadable(long offset) {
-      // Skip the message: its age is unknown, and later messages must still be checked for expiry.
-
     }
 
     @Override

@@ -18,7 +18,7 @@ import java.util.concurrent.CompletionStage;
  * Applies a channel's rate limits in one partition. A topic's only partition uses its own {@link
  * RateBudget}, and several partitions borrow from that of partition 0. Runs in its {@link Channel}.
  */
-final class ChannelRate {
+final class ChannelRate implements ChannelParts.Part {
   private final ChannelContext context;
   private final ChannelLedger ledger;
   private final RateBudget budget = new RateBudget();
@@ -72,8 +72,8 @@ final class ChannelRate {
     return isBorrowing() ? Long.MAX_VALUE : budget.nextMillis();
   }
 
-  /** When to call {@link #borrow} again, even if no message is waiting; Long.MAX_VALUE = never. */
-  long nextLoanMillis() {
+  @Override
+  public long nextWakeMillis() {
     return isBorrowing() ? loan.nextMillis() : Long.MAX_VALUE;
   }
 

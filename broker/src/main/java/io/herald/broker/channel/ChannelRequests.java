@@ -35,7 +35,7 @@ final class ChannelRequests implements ChannelAccess {
   private static final String CANNOT_AWAIT =
       "the channel is stopping or has too many pending dead letters; try again";
 
-  private final ChannelContext parts;
+  private final ChannelContext context;
   private final ChannelSpec spec;
   private final ChannelLedger ledger;
   private final ChannelCursor cursor;
@@ -45,15 +45,15 @@ final class ChannelRequests implements ChannelAccess {
   private final Runnable afterSeek;
 
   ChannelRequests(
-      ChannelContext parts,
+      ChannelContext context,
       ChannelLedger ledger,
       ChannelCursor cursor,
       Delivery delivery,
       DeadLetterPublisher deadLetters,
       TimelineRecorder timeline,
       Runnable afterSeek) {
-    this.parts = parts;
-    this.spec = parts.spec();
+    this.context = context;
+    this.spec = context.spec();
     this.ledger = ledger;
     this.cursor = cursor;
     this.delivery = delivery;
@@ -71,7 +71,7 @@ final class ChannelRequests implements ChannelAccess {
       store.run();
     } else {
       cursor.suspend();
-      parts.keepDiscarded(from, () -> cursor.resume(ledger, store));
+      context.keepDiscarded(from, () -> cursor.resume(ledger, store));
     }
   }
 
@@ -147,13 +147,13 @@ final class ChannelRequests implements ChannelAccess {
 
   @Override
   public Map<Long, ClientStats> clients() {
-    return delivery.consumers().stream()
+    return delivery.outboxes.consumers().stream()
         .collect(Collectors.toMap(Subscriber::id, Subscriber::stats));
   }
 
   @Override
   public boolean hasOnlyFilteredConsumers() {
-    List<Subscriber> all = delivery.consumers();
+    List<Subscriber> all = delivery.outboxes.consumers();
     return !all.isEmpty() && all.stream().allMatch(ConsumerFilters::isFiltering);
   }
 
@@ -169,8 +169,8 @@ final class ChannelRequests implements ChannelAccess {
     long from = ledger.ackFloor();
     long to = readableTo();
     delivery.discard(Discards.Reason.REMOVED, () -> ledger.empty(to));
-    delivery.batches.clear();
-    delivery.publishConsumerStats(); // so /stats immediately shows no messages in flight
+    delivery.batches.release();
+    delivery.outboxes.publishAll(); // so /stats immediately shows no messages in flight
     delivery.publishStats();
     keepDiscarded(from, () -> cursor.empty(ledger, to, done));
   }
@@ -201,7 +201,7 @@ final class ChannelRequests implements ChannelAccess {
       rejected.accept(notNow());
     } else if (offset < readableTo() && ledger.cancel(offset, dueMillis, NodeClock.millis())) {
       delivery.batches.cancelled(List.of(offset));
-      parts.discarded(Discards.Reason.CANCELED, 1);
+      context.discarded(Discards.Reason.CANCELED, 1);
       afterStoring(() -> done.accept(true), rejected);
     } else {
       done.accept(false);
@@ -251,7 +251,7 @@ final class ChannelRequests implements ChannelAccess {
   }
 
   private boolean isLeader() {
-    return parts.leaderEpoch().isValid();
+    return context.leaderEpoch().isValid();
   }
 
   private BrokerException notNow() {
@@ -272,7 +272,7 @@ final class ChannelRequests implements ChannelAccess {
   @Override
   public void fail(
       FailMessages request, Consumer<List<Long>> done, Consumer<BrokerException> rejected) {
-    if (request.isDead() && delivery.isDenied(request.isDeadLetterDenied())) {
+    if (request.isDead() && delivery.settlements.isDenied(request.isDeadLetterDenied())) {
       String message = "no permission to publish to the channel's dead-letter topic";
       rejected.accept(new BrokerException(Reason.FORBIDDEN, message));
       return;
@@ -329,7 +329,7 @@ final class ChannelRequests implements ChannelAccess {
     SeekResult effect = SeekResult.from(this, seek);
     long readTo = ledger.readOffset();
     ledger.seek(seek);
-    parts.discarded(Discards.Reason.REMOVED, effect.skipped());
+    context.discarded(Discards.Reason.REMOVED, effect.skipped());
     delivery.restart(readTo);
     afterSeek.run();
     return effect;

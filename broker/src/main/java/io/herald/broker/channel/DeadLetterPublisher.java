@@ -45,7 +45,7 @@ import java.util.function.Function;
  * the channel (see {@link DeadLetterBackoff}). After a crash between publishing and finishing, the
  * dead letter is published twice. Runs in its {@link Channel}.
  */
-final class DeadLetterPublisher implements MessageFetch.Receiver {
+final class DeadLetterPublisher implements MessageFetch.Receiver, ChannelParts.Part {
   private static final int WAITERS_MAX = 1_000;
   private static final int WAITING_IDS_MAX = 10_000; // may be exceeded by one request
   private static final Duration CIRCULAR_DELAY =
@@ -205,8 +205,14 @@ final class DeadLetterPublisher implements MessageFetch.Receiver {
     return ClientMemory.ofThisProcess().of(context.spec().partition().topic());
   }
 
+  @Override
+  public boolean mustStayInMemory() {
+    return ledger.hasDeadLetters() || deadLetters.hasReasons();
+  }
+
   /** Releases the memory that was reserved for the dead letters being published. */
-  void release() {
+  @Override
+  public void release() {
     memory().publishes().release(reservedBytes);
     reservedBytes = 0;
   }

@@ -17,7 +17,7 @@ import java.util.List;
  * only segments with a due time in the future. Delivery does not depend on it, so it leaves out
  * what it cannot read. Runs in its {@link Channel}.
  */
-final class DeferredScan implements ChannelReader.Visitor {
+final class DeferredScan implements ChannelReader.Visitor, ChannelParts.Part {
   /** The longest time that statistics and queries wait for a scan. */
   private static final Duration WAIT_MAX = Duration.ofSeconds(1);
 
@@ -81,8 +81,8 @@ final class DeferredScan implements ChannelReader.Visitor {
     }
   }
 
-  /** Frees the memory of a running scan, because the channel has stopped. */
-  void release() {
+  @Override
+  public void release() {
     if (found != null) {
       found.release();
     }

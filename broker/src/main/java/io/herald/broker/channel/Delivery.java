@@ -25,7 +25,6 @@ import io.herald.broker.stats.MessageTimes;
 import io.herald.broker.stats.Obstacle;
 import io.herald.broker.stats.Stuck;
 import io.herald.broker.wire.FrameSlice;
-import io.herald.cluster.routing.MessageCounts;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.LogLimit;
@@ -54,7 +53,7 @@ import java.util.function.LongConsumer;
 final class Delivery {
   private static final int REDELIVERIES_MAX = 256; // messages fetched at a time
   private static final int RELEASED_MAX = 2048; // the same limit for an ordered channel
-  private static final long COUNTERS_LATE_MILLIS = 500;
+  private static final long CLOCK_CHECK_MILLIS = 60_000; // while the clock is not trusted
 
   /** How long messages that match no filter wait for a matching consumer to reconnect. */
   private static final long RECONNECT_MILLIS = 60_000;
@@ -73,6 +72,7 @@ final class Delivery {
   private final MessageTimes durations; // shared by all channels on the node
   private final PublishTimes times = new PublishTimes();
   private final OldestMessage oldest;
+  final ChannelParts parts = new ChannelParts();
   final BatchSource batches;
   final GiveUps giveUps;
   final ChannelRate rate;
@@ -84,13 +84,12 @@ final class Delivery {
   private final ChannelOrder order;
   private final WaitingBatches waiting;
   private final long startedMillis = NodeClock.millis();
-  private final DelayLimit delayLimit;
   private final ChannelMemory memory;
   private final DeliveryMemory deliveryMemory;
-  private final Outboxes outboxes;
-  private final Settlements settlements;
+  final Outboxes outboxes;
+  final Settlements settlements;
   private final ExpiryClock expiry = new ExpiryClock();
-  private final ConsumerFilters filters = new ConsumerFilters();
+  final ConsumerFilters filters = new ConsumerFilters();
   private final WorkSlice work;
 
   private long filtersApplied;
@@ -142,23 +141,23 @@ final class Delivery {
     this.latency = stats.measureLatency(context.shared().broker()).orElse(null);
     this.durations = context.shared().stats().times();
     this.reader = new ChannelReader(context, ledger::ackFloor, ledger::readable);
-    this.batches = new BatchSource(context, ledger, deferred);
-    this.deferredScan = new DeferredScan(context, ledger, reader, deferred);
-    this.oldest = new OldestMessage(context, ledger, reader, batches, times, this.stats);
+    this.batches = parts.add(new BatchSource(context, ledger, deferred));
+    this.deferredScan = parts.add(new DeferredScan(context, ledger, reader, deferred));
+    this.oldest = parts.add(new OldestMessage(context, ledger, reader, batches, times, this.stats));
     this.giveUps = new GiveUps(context, this.stats);
-    this.rate = new ChannelRate(context, ledger);
-    this.order = new ChannelOrder(context, ledger, reader);
-    this.waiting = new WaitingBatches(topic, ledger);
+    this.rate = parts.add(new ChannelRate(context, ledger));
+    this.order = parts.add(new ChannelOrder(context, ledger, reader));
+    this.waiting = parts.add(new WaitingBatches(topic, ledger));
     this.redeliveries = new MessageFetch(context, reader, new Redelivered(), waiting);
     ledger.order().hashes(offset -> order.hash(filtered, offset));
     ledger
         .reminders()
         .use(context.spec().canceled(), offset -> filtered.metadata().headers().keyOf(offset));
     this.monitor = new OrderingMonitor(context, ledger, reader, stats);
-    this.delayLimit = new DelayLimit(ledger);
-    this.due = new DueMessages(context, ledger, reader);
+    applyTimeLimits(startedMillis);
+    this.due = parts.add(new DueMessages(context, ledger, reader));
     times.copies(due.copies::find);
-    this.memory = new ChannelMemory(context, ledger, deferred, times);
+    this.memory = parts.add(new ChannelMemory(context, ledger, deferred, times));
     this.deliveryMemory = new DeliveryMemory(topic);
     this.outboxes = new Outboxes(partition, ledger, deliveryMemory);
     this.settlements = new Settlements(partition, ledger, outboxes, new Settled());
@@ -169,10 +168,6 @@ final class Delivery {
     outboxes.add(consumer, delivered);
     ledger.filter(consumer.id(), filters.add(consumer));
     filtersMayHaveChanged();
-  }
-
-  boolean hasRoomFor(Subscriber consumer) {
-    return filters.hasRoomFor(consumer);
   }
 
   private void filtersMayHaveChanged() {
@@ -222,39 +217,16 @@ final class Delivery {
       filtersMayHaveChanged();
     }
     if (ledger.consumerCount() == 0) {
-      batches.clear(); // the next consumer may not subscribe for a long time
-      waiting.clear();
+      batches.release(); // the next consumer may not subscribe for a long time
+      waiting.release();
     }
   }
 
-  /** Returns the consumer with this ID, or null. */
-  Subscriber consumer(long id) {
-    Outbox outbox = outboxes.get(id);
-    return outbox == null ? null : outbox.consumer;
-  }
-
-  List<Subscriber> consumers() {
-    return outboxes.consumers();
-  }
-
-  /** Counts the actor messages sent to and received from a consumer, which must exist. */
-  MessageCounts messages(long consumer) {
-    return outboxes.get(consumer).messages;
-  }
-
-  /** Counts the traffic with a remote consumer, whose node uses this to detect lost messages. */
-  ChannelProtocol.Checked check(long consumer, long settlementsSent) {
-    return outboxes.check(consumer, settlementsSent);
-  }
-
-  /** Sends a final message to all consumers. */
+  /** Sends a final message to all consumers, and frees everything. */
   void end(ConnectionMessage last) {
     outboxes.end(last);
     reader.release();
-    due.release();
-    deferredScan.release();
-    waiting.clear();
-    memory.release();
+    parts.release();
   }
 
   void tailAdvanced(ChannelProtocol.TailAdvanced advanced) {
@@ -299,9 +271,12 @@ final class Delivery {
     return ttlMillis > 0;
   }
 
-  /** Enforces the TTL and the limit on delays. While the clock may be wrong, nothing expires. */
+  /**
+   * Enforces the TTL and the limit on delays, unless the clock, which has just been read, is in
+   * doubt.
+   */
   private void applyTimeLimits(long now) {
-    delayLimit.update(now);
+    ledger.trustClock(NodeClock.isTrusted(), now);
     ledger.ttl(hasTtl() && NodeClock.mayExpire(ttlMillis) ? ttlMillis : 0);
     ledger.withholdTo(hasTtl() ? NodeClock.seemsExpiredTo(ttlMillis, now) : 0, now);
   }
@@ -347,10 +322,9 @@ final class Delivery {
 
   /** Time of the next check for messages that are due, timed out or expired. */
   long nextWakeMillis() {
-    long next = Math.min(ledger.nextWakeMillis(), oldest.nextWakeMillis());
-    next = Math.min(next, Math.min(finishUnwantedFromMillis(), delayLimit.nextMillis()));
-    next = Math.min(next, Math.min(waiting.nextCheckMillis(), rate.nextLoanMillis()));
-    next = Math.min(next, due.nextCheckMillis());
+    long next = Math.min(ledger.nextWakeMillis(), parts.nextWakeMillis());
+    next = Math.min(next, finishUnwantedFromMillis());
+    next = ledger.trustsClock() ? next : Math.min(next, NodeClock.millis() + CLOCK_CHECK_MILLIS);
     next = Math.min(next, ledger.scheduleLimits(batches.hasUnread() && !batches.isStalled()));
     return isCaughtUp() ? next : Math.min(next, nextBacklogCheckMillis());
   }
@@ -362,13 +336,7 @@ final class Delivery {
   long nextWorkMillis() {
     oldest.expedite();
     publishStats();
-    boolean isInMemory =
-        deferred() > 0
-            || ledger.parked().count() > 0
-            || !batches.unreadDeferrals().isEmpty()
-            || ledger.hasDeadLetters()
-            || ledger.deadLetters().hasReasons();
-    if (isInMemory || memory.mustStayCharged()) {
+    if (ledger.deferredCount() > 0 || ledger.parked().count() > 0 || parts.mustStayInMemory()) {
       return 0;
     }
     return ledger.isPaused()
@@ -379,17 +347,13 @@ final class Delivery {
   }
 
   private long nextBacklogCheckMillis() {
-    long unreadDue = batches.nextDueMillis(); // only affects statistics, so the check may run late
-    long countersDue =
-        unreadDue == Long.MAX_VALUE ? Long.MAX_VALUE : unreadDue + COUNTERS_LATE_MILLIS;
-    long next = Math.min(Math.min(countersDue, nextAllowedMillis()), batches.nextCheckMillis());
+    long next = nextAllowedMillis();
     if (ledger.isPaused()) {
       return next;
     }
     // No expiry check is needed while a consumer is ready, because delivery checks the TTL.
     boolean areUnreadLeft = batches.hasUnread() && (!ledger.wantsUnread() || filters.isAny());
     boolean areReadyLeft = ledger.readyCount() > 0 && (ledger.capacity() == 0 || filters.isAny());
-    next = Math.min(next, order.nextWakeMillis());
     return Math.min(next, expiry.nextMillis(areUnreadLeft, areReadyLeft));
   }
 
@@ -398,7 +362,7 @@ final class Delivery {
     ledger.lose(offsets);
     batches.offsetsLost();
     offered = null;
-    publishConsumerStats();
+    outboxes.publishAll();
   }
 
   /** Drops all readable messages below {@code upTo}; returns how many were unfinished. */
@@ -413,7 +377,7 @@ final class Delivery {
     }
     dropped += ledger.dropBelow(end, batches.foreign());
     if (isReadingThere) {
-      batches.clear();
+      batches.release();
     }
     return dropped;
   }
@@ -421,10 +385,10 @@ final class Delivery {
   /** Resumes after a seek; {@code readTo} is the read position before it. */
   void restart(long readTo) {
     replayedTo = Math.max(replayedTo, readTo);
-    batches.clear();
+    batches.release();
     offered = null;
     deferredScan.rewound(readTo);
-    publishConsumerStats();
+    outboxes.publishAll();
     publishStats(); // the caller may read the statistics immediately
   }
 
@@ -437,7 +401,7 @@ final class Delivery {
     memory.limit();
     batches.skipUndeliverable();
     if (ledger.limitConsumers(now)) {
-      publishConsumerStats();
+      outboxes.publishAll();
     }
     ledger.isolateSuspects(batches.hasUnread() && !batches.isStalled());
     outboxes.announceReservations();
@@ -511,7 +475,7 @@ final class Delivery {
     ledger.order().skipWaiting();
     if (batches.hasUnread()) {
       ledger.skipUnread(batches.readableTo(), Outcome.SKIPPED);
-      batches.clear();
+      batches.release();
     }
   }
 
@@ -557,9 +521,10 @@ final class Delivery {
   private boolean needsTokens() {
     Isolation isolation = ledger.isolation();
     return (isolation.waitingCount() > 0
-            && consumers().stream().anyMatch(each -> isolation.isAnyFor(each.id())))
+            && outboxes.consumers().stream().anyMatch(each -> isolation.isAnyFor(each.id())))
         || (isAnyDeliverable()
-            && (!filters.isAny() || consumers().stream().anyMatch(each -> waitsFor(each.id()))));
+            && (!filters.isAny()
+                || outboxes.consumers().stream().anyMatch(each -> waitsFor(each.id()))));
   }
 
   private boolean isRateLimited() {
@@ -779,10 +744,6 @@ final class Delivery {
     return isSettled;
   }
 
-  boolean isDenied(boolean lacksPermission) {
-    return settlements.isDenied(lacksPermission);
-  }
-
   boolean fail(FailMessages request, long offset) {
     memory.limit();
     return settlements.fail(request, offset, NodeClock.millis());
@@ -850,11 +811,6 @@ final class Delivery {
       }
     }
     return PublishTimes.UNKNOWN;
-  }
-
-  /** Updates the in-flight counts of all consumers, for example after timeouts. */
-  void publishConsumerStats() {
-    outboxes.publishAll();
   }
 
   void publishStats() {

@@ -9,7 +9,7 @@ import io.herald.cluster.runtime.HeapBudget;
  * Reads delayed messages before they are due, and keeps their copies within {@link
  * HeapBudget#PREFETCH}. Runs in its {@link Channel}.
  */
-final class DueMessages {
+final class DueMessages implements ChannelParts.Part {
   /** How often to look for copies that are no longer needed, or whose memory is. */
   private static final long CHECK_MILLIS = 5_000;
 
@@ -52,13 +52,13 @@ final class DueMessages {
     copies.recount();
   }
 
-  /** When {@link #trim} must be called again, in epoch milliseconds. */
-  long nextCheckMillis() {
+  @Override
+  public long nextWakeMillis() {
     return copies.isEmpty() ? Long.MAX_VALUE : checkedMillis + CHECK_MILLIS;
   }
 
-  /** Frees the memory, because the channel has stopped. */
-  void release() {
+  @Override
+  public void release() {
     copies.release();
   }
 }

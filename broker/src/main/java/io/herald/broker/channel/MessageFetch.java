@@ -26,10 +26,12 @@ final class MessageFetch implements ChannelReader.Visitor {
      * The message is missing from the log. Returns whether the channel skips it for that reason. It
      * may have expired or been discarded during the round, and then deleted by retention.
      */
-    boolean lost(long offset);
+    default boolean lost(long offset) {
+      return false; // its redelivery skips it
+    }
 
     /** The message cannot be read at the moment; the other messages are still fetched. */
-    void unreadable(long offset);
+    default void unreadable(long offset) {}
 
     /** Like {@link #take}, for a message that needed no read. */
     default void takeCached(long offset, MessageBatch batch, int position) {

@@ -20,7 +20,7 @@ import java.util.stream.IntStream;
  * delivered messages are in memory; for other messages, one batch is read at most once a second.
  * Runs in its {@link Channel}.
  */
-final class OldestMessage {
+final class OldestMessage implements ChannelParts.Part {
   private static final long INTERVAL_MILLIS = 1_000;
 
   private final ChannelContext context;
@@ -83,8 +83,8 @@ final class OldestMessage {
     return ready.isEmpty() ? ledger.readOffset() : ready.start(0);
   }
 
-  /** When {@link #update} must next be called, in epoch milliseconds. */
-  long nextWakeMillis() {
+  @Override
+  public long nextWakeMillis() {
     return isLate && !isReading ? nextMillis : Long.MAX_VALUE;
   }
 

@@ -81,10 +81,17 @@ final class Outboxes {
     return outboxes.get(consumer);
   }
 
+  /** Returns the consumer with this ID, or null. */
+  Subscriber consumer(long id) {
+    Outbox outbox = outboxes.get(id);
+    return outbox == null ? null : outbox.consumer;
+  }
+
   List<Subscriber> consumers() {
     return outboxes.values().stream().map(outbox -> outbox.consumer).toList();
   }
 
+  /** Counts the traffic with a remote consumer, whose node uses this to detect lost messages. */
   ChannelProtocol.Checked check(long consumer, long settlementsSent) {
     Outbox outbox = outboxes.get(consumer);
     return outbox == null

@@ -101,16 +101,6 @@ final class Prefetch implements MessageFetch.Receiver {
   }
 
   @Override
-  public boolean lost(long offset) {
-    return false; // its redelivery skips it
-  }
-
-  @Override
-  public void unreadable(long offset) {
-    // Its redelivery reads it again.
-  }
-
-  @Override
   public void roundEnded() {
     skipped = 0; // the redeliveries during the pass say nothing about the next ones
   }

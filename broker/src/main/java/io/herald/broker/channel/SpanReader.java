@@ -99,7 +99,6 @@ final class SpanReader {
   private final class LogScan implements ChannelReader.Visitor {
     private final Scan scan;
     private final SpanCopies copies;
-    private boolean hasFailed;
 
     LogScan(Scan scan, SpanCopies copies) {
       this.scan = scan;
@@ -108,7 +107,7 @@ final class SpanReader {
 
     @Override
     public long next() {
-      return hasFailed || scan.isComplete() ? ChannelReader.NONE : scan.position();
+      return parked.isValid(scan) && !scan.isComplete() ? scan.position() : ChannelReader.NONE;
     }
 
     @Override
@@ -131,8 +130,7 @@ final class SpanReader {
 
     @Override
     public void unreadable(long from, long to) {
-      hasFailed = true;
-      parked.unreadable(scan, to); // which makes it invalid, so that nothing is loaded
+      parked.unreadable(scan, to); // which makes the scan invalid
     }
 
     @Override

@@ -29,7 +29,7 @@ import java.util.stream.Stream;
  * <p>The offset of a message determines whether it is traced, so its timeline is either complete or
  * absent.
  */
-final class TimelineRecorder implements MessageObserver {
+final class TimelineRecorder implements MessageObserver, ChannelParts.Part {
   /** Maximum number of trace entries per channel and partition; the newest are retained. */
   private static final int ENTRIES_MAX = 10_000;
 
@@ -53,7 +53,7 @@ final class TimelineRecorder implements MessageObserver {
   private final ChannelContext context;
   private final HeapBudget budget;
   private final ChannelLedger ledger;
-  private final Delivery delivery;
+  private final Outboxes outboxes;
   private final Deque<TimelineEntry> pending = new ArrayDeque<>();
   private final List<Runnable> waiting = new ArrayList<>();
   private final List<Runnable> drainers = new ArrayList<>();
@@ -64,11 +64,11 @@ final class TimelineRecorder implements MessageObserver {
   private long storedEntries;
   private long countedBytes; // bytes currently charged to the budget
 
-  TimelineRecorder(ChannelContext context, ChannelLedger ledger, Delivery delivery) {
+  TimelineRecorder(ChannelContext context, ChannelLedger ledger, Outboxes outboxes) {
     this.context = context;
     this.budget = HeapBudget.CHANNELS.of(context.spec().partition().topic());
     this.ledger = ledger;
-    this.delivery = delivery;
+    this.outboxes = outboxes;
   }
 
   /** Traces one in {@code oneMessageIn} messages from now on; 0 = none. */
@@ -110,7 +110,7 @@ final class TimelineRecorder implements MessageObserver {
     if (!isTraced(offset) || !startKeeper()) {
       return;
     }
-    Subscriber client = consumer == NO_CONSUMER ? null : delivery.consumer(consumer);
+    Subscriber client = consumer == NO_CONSUMER ? null : outboxes.consumer(consumer);
     ClientStats stats = client == null ? null : client.stats();
     pending.add(
         new TimelineEntry(
@@ -149,8 +149,8 @@ final class TimelineRecorder implements MessageObserver {
     return kept != null && (kept.isWriting() || !pending.isEmpty());
   }
 
-  /** Releases the memory when the channel has stopped. */
-  void release() {
+  @Override
+  public void release() {
     countedBytes = budget.recount(countedBytes, 0);
   }
 

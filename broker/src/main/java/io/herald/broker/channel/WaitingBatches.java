@@ -19,7 +19,7 @@ import java.util.TreeMap;
  * channels need not drop their unread batches, but it may always use its topic's guaranteed
  * minimum. Runs in its {@link Channel}.
  */
-final class WaitingBatches {
+final class WaitingBatches implements ChannelParts.Part {
 
   /** A cache below this size may fill the memory budget to 7/8; a larger one only to 6/8. */
   private static final long SMALL_BYTES = 1 << 20;
@@ -146,12 +146,13 @@ final class WaitingBatches {
     return bytes == 0;
   }
 
-  /** When {@link #trim} must be called again, in epoch milliseconds. */
-  long nextCheckMillis() {
+  @Override
+  public long nextWakeMillis() {
     return bytes == 0 ? Long.MAX_VALUE : nowMillis + CHECK_MILLIS;
   }
 
-  void clear() {
+  @Override
+  public void release() {
     byOffset.clear();
     count(-bytes);
   }

@@ -364,8 +364,14 @@ public final class ChannelLedger {
    * incorrect clock, so its message becomes due immediately.
    */
   public void trustClock(boolean isTrusted, long nowMillis) {
-    redeliveries.trustClock(isTrusted, nowMillis, changes);
-    parked.timeIs(nowMillis);
+    if (isTrusted != trustsClock()) {
+      redeliveries.trustClock(isTrusted, nowMillis, changes);
+      parked.timeIs(nowMillis);
+    }
+  }
+
+  public boolean trustsClock() {
+    return redeliveries.isClockTrusted;
   }
 
   // ---- memory

@@ -80,7 +80,7 @@ final class Redeliveries {
   MemoryPressure pressure = MemoryPressure.NONE;
   private long nowMillis; // the latest known time
   private int untriedDeferred; // deferred messages that were never delivered
-  private boolean isClockTrusted;
+  boolean isClockTrusted;
   private long longestDelayMillis;
   private long othersFirst; // deliveries to make before a failed message is retried
   private long readMillis; // publish time of the last batch read from the log
