@@ -1,5 +1,6 @@
 package io.herald.benchmarks;
 
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.testkit.DelayedInput;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,10 +11,12 @@ import java.time.Duration;
 
 /** A proxy to a local port that adds a round trip time, except to the TCP handshake. */
 final class LongLink implements AutoCloseable {
+  private static final DaemonThread THREADS = new DaemonThread("long-link");
+
   private final ServerSocket listener = new ServerSocket(0, 100, InetAddress.getLoopbackAddress());
 
   LongLink(int target, Duration roundTrip) throws IOException {
-    inBackground(() -> accept(target, roundTrip.dividedBy(2)));
+    THREADS.start(() -> accept(target, roundTrip.dividedBy(2)));
   }
 
   int port() {
@@ -25,8 +28,8 @@ final class LongLink implements AutoCloseable {
       while (true) {
         Socket client = listener.accept();
         var server = new Socket(listener.getInetAddress(), target);
-        inBackground(() -> pass(client, server, latency));
-        inBackground(() -> pass(server, client, latency));
+        THREADS.start(() -> pass(client, server, latency));
+        THREADS.start(() -> pass(server, client, latency));
       }
     } catch (IOException closed) {
       return;
@@ -41,12 +44,6 @@ final class LongLink implements AutoCloseable {
     } catch (IOException closed) {
       return;
     }
-  }
-
-  private static void inBackground(Runnable task) {
-    var thread = new Thread(task, "long-link");
-    thread.setDaemon(true);
-    thread.start();
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.herald.benchmarks;
 
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.testkit.Await;
 import io.herald.testkit.BrokerRejectedException;
 import io.herald.testkit.NsqConnection;
@@ -73,9 +74,7 @@ final class SoakLoad implements AutoCloseable {
     site.change("/topic/schedule?topic=ticks&name=hourly&cron=0+*+*+*+*", "tick");
     for (int i = 0; i < CONSUMERS.size(); i++) {
       int node = i;
-      var consumer = new Thread(() -> keepConsuming(node, CONSUMERS.get(node)), "consumer");
-      consumer.setDaemon(true);
-      consumer.start();
+      new DaemonThread("consumer").start(() -> keepConsuming(node, CONSUMERS.get(node)));
     }
   }
 

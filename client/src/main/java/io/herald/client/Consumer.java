@@ -2,6 +2,7 @@ package io.herald.client;
 
 import static io.herald.client.ClientSettings.*;
 
+import io.herald.common.concurrent.Failures;
 import io.herald.common.text.GoDuration;
 import io.herald.common.text.Printable;
 import io.herald.protocol.command.ClientCommand.Req;
@@ -549,7 +550,7 @@ public final class Consumer implements AutoCloseable {
       if (message.outcome != Message.Outcome.NONE) {
         return; // for example, close() has postponed it and interrupted the handler
       }
-      Throwable failure = Message.causeOf(thrown);
+      Throwable failure = Failures.unwrap(thrown);
       int attemptsMax = settings.value(MAX_ATTEMPTS);
       if (failure instanceof NotRetryableException) {
         handlers.deadLetter(message, String.valueOf(failure.getMessage()), false);

@@ -3,6 +3,7 @@ package io.herald.client;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.common.concurrent.Failures;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageFrame.Extras;
 import io.herald.protocol.message.MessageId;
@@ -11,7 +12,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.OptionalInt;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
@@ -181,7 +181,7 @@ public final class Message {
 
     @Override
     public void failed(Message message, Throwable failure, boolean isLogged) {
-      boolean isHopeless = causeOf(failure) instanceof NotRetryableException;
+      boolean isHopeless = Failures.unwrap(failure) instanceof NotRetryableException;
       outcome(message, isHopeless ? Outcome.DEAD_LETTERED : Outcome.REQUEUED);
     }
 
@@ -350,12 +350,6 @@ public final class Message {
 
   void deadLetter(String reason, boolean backsOff) {
     session.deadLetter(this, reason, backsOff);
-  }
-
-  /** Unwraps the cause of a failed future. */
-  static Throwable causeOf(Throwable failure) {
-    boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
-    return isWrapped ? failure.getCause() : failure;
   }
 
   /** Handles an exception thrown by the handler. It has already been logged. */

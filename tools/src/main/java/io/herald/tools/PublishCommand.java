@@ -6,6 +6,7 @@ import static io.herald.tools.pipe.PartOptions.require;
 import io.herald.client.ClientSettings;
 import io.herald.client.Producer;
 import io.herald.client.Publication;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.tools.pipe.PartOptions;
 import io.herald.tools.source.BrokerOptions;
 import java.io.ByteArrayOutputStream;
@@ -92,9 +93,8 @@ final class PublishCommand extends Tool {
     if (rate > 0) {
       log("Throttling messages rate to max:" + rate + "/second");
     }
-    Thread reader = new Thread(() -> readAll(separator), "herald-stdin");
-    reader.setDaemon(true); // it may block on input forever
-    reader.start();
+    new DaemonThread("herald-stdin")
+        .start(() -> readAll(separator)); // it may block on input forever
     signals.await();
     producers.parallelStream().forEach(Producer::close);
     Throwable reason = failure.get();

@@ -1,7 +1,7 @@
 package io.herald.apps.server;
 
 import io.herald.cluster.membership.ReplicaSummary;
-import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.config.AuthSettings;
 import io.herald.config.Settings;
 import io.herald.config.SettingsLoader;
@@ -86,7 +86,7 @@ public final class LocalClusterNode {
           }
           Runtime.getRuntime().halt(0);
         };
-    new DaemonThread("herald-supervisor").newThread(watch).start();
+    new DaemonThread("herald-supervisor").start(watch);
   }
 
   String name() {

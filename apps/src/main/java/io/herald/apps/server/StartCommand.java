@@ -2,8 +2,8 @@ package io.herald.apps.server;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.LogQueue;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.text.Printable;
 import io.herald.config.LoadedSettings;
 import io.herald.config.Program;
@@ -220,8 +220,7 @@ public final class StartCommand implements Callable<Integer> {
           lines.forEach(stream::println);
           stream.flush();
         };
-    CompletableFuture.runAsync(
-            write, task -> new DaemonThread("herald-print").newThread(task).start())
+    CompletableFuture.runAsync(write, task -> new DaemonThread("herald-print").start(task))
         .completeOnTimeout(null, PRINT_LIMIT.toMillis(), TimeUnit.MILLISECONDS)
         .join();
   }

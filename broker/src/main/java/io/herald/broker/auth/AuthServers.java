@@ -7,7 +7,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.broker.tls.ClientTls;
 import io.herald.broker.tls.TrustedClient;
-import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;

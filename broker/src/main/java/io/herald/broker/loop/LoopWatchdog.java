@@ -1,7 +1,7 @@
 package io.herald.broker.loop;
 
-import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.LogQueue;
+import io.herald.common.concurrent.DaemonThread;
 import io.netty.util.concurrent.EventExecutor;
 import io.netty.util.concurrent.EventExecutorGroup;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.herald.broker.tls;
 
-import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.config.TlsSettings;
 import java.nio.file.Path;
 import java.util.concurrent.Executor;

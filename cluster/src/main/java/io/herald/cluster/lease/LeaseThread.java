@@ -1,7 +1,7 @@
 package io.herald.cluster.lease;
 
-import io.herald.cluster.runtime.DaemonThread;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.DaemonThread;
 import java.time.Duration;
 import java.util.concurrent.ScheduledFuture;
 import java.util.concurrent.ScheduledThreadPoolExecutor;

@@ -16,13 +16,13 @@ import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.placement.PlacementRule.Limits;
 import io.herald.cluster.placement.PlacementRule.Move;
+import io.herald.common.concurrent.Failures;
 import io.herald.config.Endpoint;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletionException;
 import java.util.function.IntFunction;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
@@ -161,7 +161,7 @@ public final class LoadBalancer extends AbstractOnMessageBehavior<LoadBalancer.C
     runningTransfers = Math.max(0, runningTransfers - 1); // this actor may have restarted
     Throwable failure = ended.failure();
     if (failure != null) {
-      Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+      Throwable cause = Failures.unwrap(failure);
       LOG.info("Not rebalancing: {}", cause.getMessage());
     } else if (!ended.next().isEmpty()) {
       request(ended.next());

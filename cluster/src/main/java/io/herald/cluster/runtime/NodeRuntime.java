@@ -2,6 +2,7 @@ package io.herald.cluster.runtime;
 
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 
+import io.herald.common.concurrent.DaemonThread;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.Map;

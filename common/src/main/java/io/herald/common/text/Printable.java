@@ -1,5 +1,6 @@
 package io.herald.common.text;
 
+import io.herald.common.concurrent.Failures;
 import java.net.UnknownHostException;
 import java.nio.channels.UnresolvedAddressException;
 import java.util.HexFormat;
@@ -56,10 +57,7 @@ public final class Printable {
    * truncated, because libraries may quote arbitrary input that they failed to parse.
    */
   public static String cause(Throwable failure) {
-    Throwable root = failure;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
+    Throwable root = Failures.root(failure);
     String words = failure.getMessage() == null ? root.toString() : failure.getMessage();
     boolean isUnknown =
         root instanceof UnresolvedAddressException || root instanceof UnknownHostException;

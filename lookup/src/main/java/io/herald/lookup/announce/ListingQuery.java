@@ -4,6 +4,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
@@ -26,7 +27,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -190,7 +190,7 @@ final class ListingQuery {
   }
 
   private String problem(String server, Throwable failure) {
-    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable cause = Failures.unwrap(failure);
     String reason = cause.getMessage() == null ? cause.toString() : cause.getMessage();
     if (cause instanceof TimeoutException || cause instanceof HttpTimeoutException) {
       reason = "no response within " + GoDuration.format(timeout);

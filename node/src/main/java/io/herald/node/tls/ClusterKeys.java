@@ -9,6 +9,7 @@ import io.herald.broker.tls.TlsFileException;
 import io.herald.cluster.node.Rejections;
 import io.herald.cluster.node.Rejections.Port;
 import io.herald.cluster.node.Rejections.Reason;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.ClusterSettings;
 import java.net.Socket;
@@ -149,10 +150,7 @@ public final class ClusterKeys {
   }
 
   private static String reason(Throwable failure) {
-    Throwable root = failure;
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
+    Throwable root = Failures.root(failure);
     String words = String.valueOf(root.getMessage());
     return words.toLowerCase(Locale.ROOT).contains("alert")
         ? "the other side does not accept this node's key"

@@ -8,6 +8,7 @@ import akka.persistence.query.EventEnvelope;
 import akka.stream.javadsl.Source;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.file.IoCallable;
 import io.herald.common.format.LaterFormatException;
 import io.herald.config.ArchiveSettings;
@@ -34,7 +35,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongUnaryOperator;
@@ -247,7 +247,7 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   private static ArchiveException local(Throwable failure) {
-    Throwable cause = unwrap(failure);
+    Throwable cause = Failures.unwrap(failure);
     return new ArchiveException(
         Kind.LOCAL, "the local segment is unusable: " + FileErrors.describe(cause), cause);
   }
@@ -449,7 +449,7 @@ public final class ObjectArchive implements SegmentArchive {
                 result.complete(value);
                 return;
               }
-              Throwable cause = unwrap(failure);
+              Throwable cause = Failures.unwrap(failure);
               Kind kind = cause instanceof ArchiveException known ? known.kind() : Kind.UNAVAILABLE;
               String message =
                   "cannot %s %s/%s: %s"
@@ -457,12 +457,6 @@ public final class ObjectArchive implements SegmentArchive {
               result.completeExceptionally(new ArchiveException(kind, message, cause));
             });
     return result;
-  }
-
-  private static Throwable unwrap(Throwable failure) {
-    return failure instanceof CompletionException && failure.getCause() != null
-        ? failure.getCause()
-        : failure;
   }
 
   void close() {

@@ -2,6 +2,7 @@ package io.herald.persistence.backup;
 
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.format.DataFormat;
 import io.herald.common.retry.Backoff;
 import io.herald.persistence.backup.Frames.FrameType;
@@ -11,7 +12,6 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.OptionalLong;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.BiConsumer;
 import java.util.function.Supplier;
@@ -142,8 +142,7 @@ final class Backup extends InputStream {
   }
 
   private static String describe(Exception failure) {
-    boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
-    String reason = FileErrors.describe(isWrapped ? failure.getCause() : failure);
+    String reason = FileErrors.describe(Failures.unwrap(failure));
     return reason.substring(0, Math.min(reason.length(), REASON_CHARS_MAX));
   }
 

@@ -10,6 +10,7 @@ import com.datastax.oss.driver.api.core.cql.SimpleStatement;
 import com.datastax.oss.driver.api.core.loadbalancing.NodeDistance;
 import com.datastax.oss.driver.api.core.metadata.Node;
 import com.typesafe.config.ConfigRenderOptions;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.text.GoDuration;
 import java.net.InetSocketAddress;
@@ -158,9 +159,7 @@ public final class CassandraConnection implements AutoCloseable {
     if (failure instanceof AllNodesFailedException all && !all.getAllErrors().isEmpty()) {
       root = all.getAllErrors().values().iterator().next().get(0);
     }
-    while (root.getCause() != null) {
-      root = root.getCause();
-    }
+    root = Failures.root(root);
     String message =
         root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
     return JAVA_DURATION

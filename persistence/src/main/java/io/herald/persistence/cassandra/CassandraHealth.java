@@ -1,6 +1,6 @@
 package io.herald.persistence.cassandra;
 
-import io.herald.cluster.runtime.DaemonThread;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.persistence.journal.StoreHealth;
 import java.time.Duration;
 import java.time.Instant;

@@ -7,6 +7,7 @@ import akka.persistence.AtomicWrite;
 import akka.persistence.PersistentRepr;
 import akka.persistence.journal.japi.AsyncWriteJournal;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.config.Durability;
 import io.herald.persistence.serialization.LazilyStored;
 import java.util.ArrayList;
@@ -184,7 +185,7 @@ public final class EmbeddedJournal extends AsyncWriteJournal {
               if (error == null) {
                 promise.success(value);
               } else {
-                promise.failure(EmbeddedStore.unwrap(error));
+                promise.failure(Failures.unwrap(error));
               }
             });
     return promise.future();

@@ -10,6 +10,7 @@ import akka.persistence.query.javadsl.CurrentEventsByPersistenceIdQuery;
 import akka.persistence.query.javadsl.CurrentPersistenceIdsQuery;
 import akka.stream.OverflowStrategy;
 import akka.stream.javadsl.Source;
+import io.herald.common.concurrent.Failures;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -47,7 +48,7 @@ public final class EmbeddedReadJournal
             progress -> read(persistenceId, toSequenceNr, progress))
         .buffer(1, OverflowStrategy.backpressure()) // reads one chunk ahead
         .mapConcat(chunk -> chunk)
-        .mapError(CompletionException.class, EmbeddedStore::unwrap);
+        .mapError(CompletionException.class, Failures::unwrap);
   }
 
   /** How far a stream has read. {@code reader} is null before the first chunk. */

@@ -5,6 +5,7 @@ import akka.persistence.SelectedSnapshot;
 import akka.persistence.SnapshotMetadata;
 import akka.persistence.SnapshotSelectionCriteria;
 import akka.persistence.snapshot.japi.SnapshotStore;
+import io.herald.common.concurrent.Failures;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -38,7 +39,7 @@ public final class EmbeddedSnapshotStore extends SnapshotStore {
                 log -> store.async(() -> load(persistenceId, criteria, log.view().deletedTo())))
             .whenComplete(
                 (snapshot, failure) -> {
-                  if (failure != null && EmbeddedStore.unwrap(failure) instanceof IOException e) {
+                  if (failure != null && Failures.unwrap(failure) instanceof IOException e) {
                     store.noteDamage(persistenceId, e);
                   }
                 });

@@ -8,6 +8,7 @@ import io.herald.cluster.runtime.BusyTime;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.IoCallable;
 import io.herald.config.Durability;
@@ -659,7 +660,7 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
                           purged.complete(done);
                         } else {
                           damaged.onPurgeFailed(id);
-                          purged.completeExceptionally(unwrap(error));
+                          purged.completeExceptionally(Failures.unwrap(error));
                         }
                       });
               // Writes that arrive in the meantime wait until the old files are deleted.
@@ -775,12 +776,6 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     } catch (IOException e) {
       throw new CompletionException(e);
     }
-  }
-
-  static Throwable unwrap(Throwable error) {
-    return error instanceof CompletionException && error.getCause() != null
-        ? error.getCause()
-        : error;
   }
 
   /** Commits all submitted writes, fsyncs them and closes all files. */

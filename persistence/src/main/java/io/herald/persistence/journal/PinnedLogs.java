@@ -2,6 +2,7 @@ package io.herald.persistence.journal;
 
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RandomName;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import java.io.IOException;
@@ -94,7 +95,7 @@ public final class PinnedLogs implements AutoCloseable {
     try {
       return NodeRuntime.current().await(store.afterWrites(persistenceId));
     } catch (CompletionException unreadable) {
-      throw new IOException(EmbeddedStore.unwrap(unreadable).getMessage(), unreadable);
+      throw new IOException(Failures.unwrap(unreadable).getMessage(), unreadable);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.herald.persistence.journal;
 
 import akka.persistence.SnapshotSelectionCriteria;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.format.LaterFormatException;
 import io.herald.config.Durability;
 import java.io.IOException;
@@ -122,7 +123,7 @@ public final class StoreChange {
         .apply(store)
         .whenComplete(
             (done, failure) -> {
-              Throwable cause = failure == null ? null : EmbeddedStore.unwrap(failure);
+              Throwable cause = failure == null ? null : Failures.unwrap(failure);
               if (cause != null && !(cause instanceof EventLog.AlreadyWrittenException)) {
                 store.noteDamage(id, cause);
               }

@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.concurrent.DaemonThread;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -13,12 +14,7 @@ import java.util.concurrent.TimeUnit;
 /** Base class of outputs that block, for example on disk writes. Each has its own thread. */
 public abstract class BlockingOutput implements Output {
   private final ScheduledExecutorService thread =
-      Executors.newSingleThreadScheduledExecutor(
-          task -> {
-            Thread created = new Thread(task, "herald-output");
-            created.setDaemon(true);
-            return created;
-          });
+      Executors.newSingleThreadScheduledExecutor(new DaemonThread("herald-output"));
 
   /**
    * Stores items, and returns when they are durable.

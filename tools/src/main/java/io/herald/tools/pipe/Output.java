@@ -1,10 +1,10 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.concurrent.Failures;
 import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /** Destination of the items of a pipe. */
@@ -41,7 +41,7 @@ public interface Output {
 
     /** Whether a pipe's failure, which may be null, only means that the reader has had enough. */
     public static boolean isNormal(Throwable failure) {
-      Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
+      Throwable reason = Failures.unwrap(failure);
       return reason instanceof GoneException && reason.getCause() == null;
     }
   }

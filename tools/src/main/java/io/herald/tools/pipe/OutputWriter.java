@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.concurrent.Failures;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.tools.pipe.Output.Failure;
@@ -16,7 +17,6 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
@@ -211,7 +211,7 @@ final class OutputWriter {
 
   private CompletionStage<Void> failedAsAWhole(
       List<Item> items, Throwable failure, int retries, List<Failure> failed) {
-    Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable reason = Failures.unwrap(failure);
     if (reason instanceof Output.GoneException) {
       return CompletableFuture.failedStage(reason);
     }

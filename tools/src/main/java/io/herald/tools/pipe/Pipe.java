@@ -1,5 +1,6 @@
 package io.herald.tools.pipe;
 
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.tls.CertificateExpiry;
 import java.io.IOException;
 import java.time.Duration;
@@ -43,7 +44,7 @@ public final class Pipe implements AutoCloseable {
   private final List<Step> steps;
   private final Output output;
   private List<CertificateExpiry> certificates = List.of();
-  private final Thread thread = new Thread(this::run, "herald-pipe");
+  private final Thread thread = new DaemonThread("herald-pipe").newThread(this::run);
   private final Feed feed;
   private final AtomicInteger writing = new AtomicInteger();
   private final AtomicReference<Throwable> fatal = new AtomicReference<>();
@@ -122,7 +123,6 @@ public final class Pipe implements AutoCloseable {
       throw e;
     }
     Pipe pipe = new Pipe(input, steps, output);
-    pipe.thread.setDaemon(true);
     pipe.thread.start();
     pipe.watchForStalls();
     try {

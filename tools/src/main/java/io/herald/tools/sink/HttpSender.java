@@ -5,6 +5,8 @@ import static io.herald.tools.pipe.PartOptions.require;
 import io.herald.client.ClientSettings;
 import io.herald.client.Reloaded;
 import io.herald.client.TlsFiles;
+import io.herald.common.concurrent.DaemonThread;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.http.HttpUrl;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
@@ -27,7 +29,6 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
@@ -45,12 +46,7 @@ final class HttpSender {
 
   /** Resolving a host name blocks. The outputs limit their requests, and thus these threads. */
   private static final Executor SENDERS =
-      Executors.newCachedThreadPool(
-          task -> {
-            Thread thread = new Thread(task, "herald-http-sender");
-            thread.setDaemon(true);
-            return thread;
-          });
+      Executors.newCachedThreadPool(new DaemonThread("herald-http-sender"));
 
   private final HttpTargets targets;
   private final Reloaded<WebClient> client;
@@ -163,7 +159,7 @@ final class HttpSender {
 
   private static IOException away(String url, Throwable failure) {
     String address = HttpUrl.shown(url);
-    Throwable reason = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable reason = Failures.unwrap(failure);
     if (reason instanceof IOException problem && TlsFiles.explained(problem) != problem) {
       return new IOException(address + ": " + TlsFiles.explained(problem).getMessage(), reason);
     }

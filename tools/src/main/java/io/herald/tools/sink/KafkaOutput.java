@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.Secret;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.text.JsonPath;
 import io.herald.tools.pipe.Fault;
 import io.herald.tools.pipe.Item;
@@ -105,12 +106,7 @@ public final class KafkaOutput implements Output {
 
   private final Map<String, Secret> values = new HashMap<>();
   private final ExecutorService threads =
-      Executors.newCachedThreadPool(
-          task -> {
-            Thread created = new Thread(task, "herald-output");
-            created.setDaemon(true);
-            return created;
-          });
+      Executors.newCachedThreadPool(new DaemonThread("herald-output"));
   private final AtomicLong successes = new AtomicLong(); // writes that have stored something
   private KafkaProducer<byte[], byte[]> producer; // guarded by this; null once discarded
 

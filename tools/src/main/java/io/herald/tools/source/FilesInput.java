@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.common.file.LockedFile;
@@ -212,8 +213,7 @@ public final class FilesInput implements Input {
       files.restore(
           positions.read(), positions.writtenAt().minus(scanEvery.multipliedBy(SCAN_STRETCH_MAX)));
     }
-    thread = new Thread(() -> run(feed), "herald-files");
-    thread.setDaemon(true);
+    thread = new DaemonThread("herald-files").newThread(() -> run(feed));
     thread.start();
   }
 

@@ -1,5 +1,6 @@
 package io.herald.tools.source;
 
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.protocol.name.TopicName;
 import io.herald.tools.pipe.Feed;
 import io.herald.tools.pipe.Input;
@@ -83,9 +84,7 @@ public final class StdinInput implements Input {
     var rejects =
         new Rejects(named, Rejects.defaultFile("stdin"), end, feed.concealment(), feed::fail);
     intake = new LineIntake("stdin", options, rejects, named == null, feed);
-    Thread thread = new Thread(() -> run(feed), "herald-stdin");
-    thread.setDaemon(true); // a read cannot be interrupted
-    thread.start();
+    new DaemonThread("herald-stdin").start(() -> run(feed)); // a read cannot be interrupted
   }
 
   private void run(Feed feed) {

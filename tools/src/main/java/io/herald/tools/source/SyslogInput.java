@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.net.KeepAlive;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.tls.CertificateExpiry;
@@ -227,12 +228,6 @@ public final class SyslogInput implements Input {
         .with(ClientSettings.TLS_ROOT_CA_FILE, Optional.ofNullable(clientAuthority));
   }
 
-  private static void begin(String name, Runnable work) {
-    Thread thread = new Thread(work, name);
-    thread.setDaemon(true);
-    thread.start();
-  }
-
   private void receive(InetSocketAddress address) throws IOException {
     DatagramChannel channel = DatagramChannel.open();
     listeners.add(channel);
@@ -243,7 +238,7 @@ public final class SyslogInput implements Input {
     Selector selector = Selector.open();
     listeners.add(selector);
     channel.register(selector, SelectionKey.OP_READ);
-    begin("herald-syslog-udp", () -> receive(channel, selector));
+    new DaemonThread("herald-syslog-udp").start(() -> receive(channel, selector));
   }
 
   private void receive(DatagramChannel channel, Selector selector) {
@@ -280,7 +275,7 @@ public final class SyslogInput implements Input {
     listener.setReuseAddress(true);
     listener.bind(address, BACKLOG);
     addresses.add((InetSocketAddress) listener.getLocalSocketAddress());
-    begin("herald-syslog-accept", () -> accept(listener, isEncrypted));
+    new DaemonThread("herald-syslog-accept").start(() -> accept(listener, isEncrypted));
   }
 
   private void accept(ServerSocket listener, boolean isEncrypted) {
@@ -298,7 +293,7 @@ public final class SyslogInput implements Input {
           continue;
         }
         senders.add(sender);
-        begin("herald-syslog-tcp", () -> read(sender, isEncrypted));
+        new DaemonThread("herald-syslog-tcp").start(() -> read(sender, isEncrypted));
       } catch (IOException e) {
         if (!listener.isClosed()) { // such as too many open files
           if (warnings.allows(System.nanoTime())) {

@@ -14,6 +14,7 @@ import io.herald.client.Consumer;
 import io.herald.client.Lookup;
 import io.herald.client.Message;
 import io.herald.client.TlsFiles;
+import io.herald.common.concurrent.DaemonThread;
 import io.herald.common.retry.LogLimit;
 import io.herald.common.tls.CertificateExpiry;
 import io.herald.protocol.name.ChannelName;
@@ -214,9 +215,7 @@ public final class TopicInput implements Input, ServerOptions.User, PartOptions.
             : from.connectToLookups(defaults, consumerOptions);
     topics().forEach(topic -> consume(topic, starter));
     if (pattern != null) {
-      Thread thread = new Thread(() -> discover(starter), "herald-topics");
-      thread.setDaemon(true);
-      thread.start();
+      new DaemonThread("herald-topics").start(() -> discover(starter));
     }
   }
 

@@ -6,6 +6,7 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.RaftBusyTimes;
 import io.herald.cluster.runtime.TaskThreads;
+import io.herald.common.concurrent.Failures;
 import io.herald.persistence.replicated.membership.ClusterMap;
 import io.herald.persistence.replicated.membership.KnownLeader;
 import io.herald.persistence.replicated.membership.RaftMember;
@@ -24,7 +25,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -429,7 +429,7 @@ public final class ReplicaGroup {
   }
 
   private void onReply(Proposal proposal, Throwable failure) {
-    Throwable cause = failure instanceof CompletionException ? failure.getCause() : failure;
+    Throwable cause = Failures.unwrap(failure);
     if (cause instanceof RaftGroup.NotLeaderException) {
       return; // the proposal may still commit; if not, it fails when this node steps down
     } else if (cause != null) {

@@ -1,4 +1,4 @@
-package io.herald.cluster.runtime;
+package io.herald.common.concurrent;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 
@@ -15,6 +15,12 @@ public record DaemonThread(String name) implements ThreadFactory {
   public Thread newThread(Runnable task) {
     var thread = new Thread(task, name);
     thread.setDaemon(true);
+    return thread;
+  }
+
+  public Thread start(Runnable task) {
+    Thread thread = newThread(task);
+    thread.start();
     return thread;
   }
 

@@ -1,0 +1,18 @@
+package io.herald.common.concurrent;
+
+import java.util.concurrent.CompletionException;
+
+/** Finds the exception that explains a failure. */
+public final class Failures {
+  private Failures() {}
+
+  /** What a future has failed with, without the wrapper of a dependent stage; null stays null. */
+  public static Throwable unwrap(Throwable failure) {
+    boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
+    return isWrapped ? failure.getCause() : failure;
+  }
+
+  public static Throwable root(Throwable failure) {
+    return failure.getCause() == null ? failure : root(failure.getCause());
+  }
+}

@@ -1,0 +1,2 @@
+/** Background threads, and the failures that futures report. */
+package io.herald.common.concurrent;
