@@ -105,10 +105,7 @@ final class Failover {
         throw new IllegalStateException(
             name + " stopped leading its topic before the signal was sent; try again");
       }
-      String kill = "kill -s " + signal + " " + victim.pid().orElseThrow();
-      if (new ProcessBuilder("sh", "-c", kill).inheritIO().start().waitFor() != 0) {
-        throw new IllegalArgumentException(kill + " failed");
-      }
+      LocalSite.signal(signal, victim.pid().orElseThrow());
       for (Future<?> run : runs) {
         run.get();
       }

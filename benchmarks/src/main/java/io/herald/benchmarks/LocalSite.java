@@ -15,7 +15,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -23,6 +22,7 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
+import org.apache.commons.io.FileUtils;
 
 /** New nodes, as processes of {@code ./herald}. */
 class LocalSite implements AutoCloseable {
@@ -57,9 +57,7 @@ class LocalSite implements AutoCloseable {
     Path work = Files.createTempDirectory(target, option);
     Runtime.getRuntime().addShutdownHook(new Thread(LocalSite::killChildren));
     experiment.runIn(work);
-    try (Stream<Path> files = Files.walk(work)) {
-      files.sorted(Comparator.reverseOrder()).forEach(file -> file.toFile().delete());
-    }
+    FileUtils.deleteQuietly(work.toFile());
   }
 
   private static void killChildren() {

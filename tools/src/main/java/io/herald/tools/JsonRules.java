@@ -1,6 +1,5 @@
 package io.herald.tools;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.SerializableString;
 import com.fasterxml.jackson.core.io.CharacterEscapes;
 import com.fasterxml.jackson.core.io.SerializedString;
@@ -13,13 +12,13 @@ import io.herald.common.text.UntrustedJson;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.math.BigDecimal;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import org.apache.commons.io.function.Uncheck;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Option;
@@ -104,11 +103,7 @@ final class JsonRules implements Step {
         .sorted()
         .filter(json::has)
         .forEach(name -> result.set(name, asInGo(json.get(name))));
-    try {
-      return JSON.writeValueAsBytes(result);
-    } catch (JsonProcessingException impossible) {
-      throw new UncheckedIOException(impossible);
-    }
+    return Uncheck.get(() -> JSON.writeValueAsBytes(result));
   }
 
   private static JsonNode asInGo(JsonNode node) {

@@ -19,7 +19,6 @@ import io.herald.persistence.journal.FileErrors;
 import io.herald.tools.MetricsServer;
 import io.herald.tools.StopSignals;
 import java.io.BufferedInputStream;
-import java.io.FilterInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -34,6 +33,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import org.apache.commons.io.input.TeeInputStream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -287,7 +287,7 @@ public final class BackupCommand implements Callable<Integer> {
       throws IOException {
     RequestTarget request = RequestTarget.of("/backup").withEach("topic", topics);
     try (InputStream backup = from.open(request)) {
-      var stream = new BackupStream(new BufferedInputStream(copying(backup, copy)));
+      var stream = new BackupStream(new BufferedInputStream(new TeeInputStream(backup, copy)));
       if (site.filter(earlier -> !earlier.equals(stream.site())).isPresent()) {
         throw new IOException(
             ("%s has a backup of site %s, but this node belongs to site %s. If it has been wiped or"
@@ -296,22 +296,5 @@ public final class BackupCommand implements Callable<Integer> {
       }
       return PointCheck.of(stream, false, BackupText.progress("saved", err));
     }
-  }
-
-  private static InputStream copying(InputStream source, OutputStream copy) {
-    return new FilterInputStream(source) {
-      @Override
-      public int read() throws IOException {
-        var one = new byte[1];
-        return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
-      }
-
-      @Override
-      public int read(byte[] target, int from, int bytes) throws IOException {
-        int count = super.read(target, from, bytes);
-        copy.write(target, from, Math.max(0, count));
-        return count;
-      }
-    };
   }
 }

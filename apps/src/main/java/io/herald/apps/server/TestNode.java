@@ -7,15 +7,14 @@ import io.herald.http.response.HeraldJson;
 import io.herald.node.RunningNode;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.stream.Stream;
+import org.apache.commons.io.FileUtils;
+import org.apache.commons.io.function.Uncheck;
 
 /**
  * Implements {@code herald start --test}, which other programs run in their tests: it uses free
@@ -93,12 +92,6 @@ final class TestNode implements AutoCloseable {
 
   @Override
   public void close() {
-    try (Stream<Path> files = Files.walk(data)) {
-      for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
-        Files.deleteIfExists(file);
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    Uncheck.run(() -> FileUtils.deleteDirectory(data.toFile()));
   }
 }

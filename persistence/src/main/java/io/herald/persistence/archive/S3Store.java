@@ -18,6 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
+import org.apache.commons.io.function.Uncheck;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import software.amazon.awssdk.awscore.exception.AwsErrorDetails;
@@ -198,11 +199,7 @@ final class S3Store implements ObjectStore {
   }
 
   private static InputStream open(Content content) {
-    try {
-      return reportingProgress(content.open());
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+    return Uncheck.get(() -> reportingProgress(content.open()));
   }
 
   private static InputStream reportingProgress(InputStream stream) {

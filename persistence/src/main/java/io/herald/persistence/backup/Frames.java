@@ -6,9 +6,9 @@ import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.zip.CRC32C;
+import org.apache.commons.io.function.Uncheck;
 
 /**
  * The layout of a backup stream, which is also that of a backup file.
@@ -96,11 +96,7 @@ final class Frames {
 
   static byte[] encode(Content content) {
     var bytes = new ByteArrayOutputStream();
-    try {
-      content.writeTo(new DataOutputStream(bytes));
-    } catch (IOException impossible) {
-      throw new UncheckedIOException(impossible);
-    }
+    Uncheck.run(() -> content.writeTo(new DataOutputStream(bytes)));
     return bytes.toByteArray();
   }
 

@@ -13,9 +13,9 @@ import io.herald.common.file.DurableFile;
 import io.herald.common.format.FileFormat;
 import io.herald.config.Endpoint;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import org.apache.commons.io.function.Uncheck;
 
 /** The encoding of small records that nodes exchange, or keep in separate files. */
 public final class Json {
@@ -41,11 +41,7 @@ public final class Json {
   }
 
   public static byte[] write(Object record) {
-    try {
-      return MAPPER.writeValueAsBytes(record);
-    } catch (IOException impossible) {
-      throw new UncheckedIOException(impossible);
-    }
+    return Uncheck.get(() -> MAPPER.writeValueAsBytes(record));
   }
 
   /** Atomically and durably replaces a file with a record and its {@link FileFormat}. */
