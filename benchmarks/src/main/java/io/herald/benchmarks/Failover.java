@@ -26,8 +26,11 @@ import org.HdrHistogram.Histogram;
  * Measures a cluster as seen by a synchronous publisher, either through each node in turn or while
  * one node is killed, suspended or stopped. A consumer verifies that every acknowledged message is
  * delivered.
+ *
+ * @param nodes each needs its HTTP port
+ * @param time how long each output row is measured
  */
-final class Failover {
+record Failover(List<Target> nodes, Duration time) {
   private static final int BODY_BYTES = 200;
   private static final int READY = 2500;
   private static final int TURNS = 10;
@@ -36,15 +39,6 @@ final class Failover {
 
   /** The delay between publishes in a failure run, and before retrying a failed publish. */
   private static final Duration PAUSE = Duration.ofMillis(5);
-
-  private final List<Target> nodes;
-  private final Duration time;
-
-  /** Each output row is measured for {@code time}. Requires the HTTP port of every node. */
-  Failover(List<Target> nodes, Duration time) {
-    this.nodes = nodes;
-    this.time = time;
-  }
 
   /**
    * Publishes at full speed to topics that the first node leads, through each node, before and

@@ -4,16 +4,13 @@ import io.herald.tools.MetricsServer;
 import io.herald.tools.pipe.HostPort;
 import java.io.IOException;
 import java.util.Optional;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.TypeConversionException;
 
 /** The options that a backup and a restore have only with {@code --follow}. */
 final class FollowOptions {
   @Option(
       names = "--metrics-address",
       paramLabel = "HOST:PORT",
-      converter = Address.class,
       description = "With --follow, serve Prometheus metrics at this address.")
   private HostPort metricsAddress;
 
@@ -24,16 +21,5 @@ final class FollowOptions {
   /** Starts the server if an address was given. */
   Optional<MetricsServer> serveMetrics() throws IOException {
     return isUsed() ? Optional.of(new MetricsServer(metricsAddress)) : Optional.empty();
-  }
-
-  static final class Address implements ITypeConverter<HostPort> {
-    @Override
-    public HostPort convert(String text) {
-      try {
-        return HostPort.parse(text);
-      } catch (IllegalArgumentException wrong) {
-        throw new TypeConversionException(wrong.getMessage());
-      }
-    }
   }
 }

@@ -52,7 +52,7 @@ final class RemoteSite implements ContinuousBackup.Site {
     try {
       cluster = client.read(client.get(RequestTarget.of("/cluster")), ClusterResponse.class);
     } catch (NodeException failure) {
-      throw translate("", failure);
+      throw translate(failure);
     }
     boolean isIndependent = cluster.leader().isEmpty();
     if (isIndependent && client.nodeCount() > 1) {
@@ -114,7 +114,7 @@ final class RemoteSite implements ContinuousBackup.Site {
     try {
       return client.open(request, Optional.empty(), silenceMax);
     } catch (NodeException failure) {
-      throw translate("", failure);
+      throw translate(failure);
     }
   }
 
@@ -150,7 +150,7 @@ final class RemoteSite implements ContinuousBackup.Site {
       if (previous.isPresent() && failure.isUnknownPoint()) {
         return Optional.empty();
       }
-      throw translate("", failure);
+      throw translate(failure);
     }
   }
 
@@ -192,12 +192,12 @@ final class RemoteSite implements ContinuousBackup.Site {
       if (failure.isPending() || failure.isOverruled()) {
         return failure.isPending() ? FreezeState.PENDING : FreezeState.OVERRULED;
       }
-      throw translate("", failure);
+      throw translate(failure);
     }
   }
 
-  private static IOException translate(String prefix, NodeException failure) {
-    String message = prefix + failure.getMessage();
+  private static IOException translate(NodeException failure) {
+    String message = failure.getMessage();
     return failure.isPermanent()
         ? new ContinuousBackup.Rejected(message, failure)
         : new IOException(message, failure);

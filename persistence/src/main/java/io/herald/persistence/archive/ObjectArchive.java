@@ -21,6 +21,7 @@ import io.herald.persistence.journal.FileErrors;
 import io.herald.persistence.journal.LogBundle;
 import io.herald.persistence.journal.LogBundleReader;
 import io.herald.persistence.journal.LogSource;
+import io.herald.persistence.journal.PieceStream;
 import io.herald.persistence.journal.RecordBlocks;
 import io.herald.persistence.partition.ArchivedCopy.Loss;
 import io.herald.persistence.partition.Segment;
@@ -55,6 +56,7 @@ public final class ObjectArchive implements SegmentArchive {
   private static final Duration STALL = Duration.ofSeconds(5);
 
   private static final int PAGE_OBJECTS = 1000;
+  private static final int COPY_RANGE_BYTES = 1000 << 10;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9_=-][A-Za-z0-9._=-]{0,199}");
 
@@ -310,7 +312,7 @@ public final class ObjectArchive implements SegmentArchive {
   public CompletionStage<Done> copy(String key, long bytes, String newKey) {
     checkKey(key);
     checkKey(newKey);
-    ObjectStore.Content content = () -> new Download(store, key, bytes);
+    ObjectStore.Content content = () -> download(key, bytes);
     return run(
         uploads,
         Operation.COPY,
@@ -467,44 +469,14 @@ public final class ObjectArchive implements SegmentArchive {
   }
 
   /** The bytes of an object, one range at a time. */
-  private static final class Download extends InputStream {
-    private static final int RANGE_BYTES = 1000 << 10;
-
-    private final ObjectStore store;
-    private final String key;
-    private final long bytes;
-    private ByteBuffer range = ByteBuffer.allocate(0);
-    private long position; // where the next range starts
-
-    Download(ObjectStore store, String key, long bytes) {
-      this.store = store;
-      this.key = key;
-      this.bytes = bytes;
-    }
-
-    private boolean advance() throws IOException {
-      if (!range.hasRemaining() && position < bytes) {
-        range =
-            ByteBuffer.wrap(
-                store.get(key, bytes, position, (int) Math.min(RANGE_BYTES, bytes - position)));
-        position += range.remaining();
-      }
-      return range.hasRemaining();
-    }
-
-    @Override
-    public int read() throws IOException {
-      return advance() ? Byte.toUnsignedInt(range.get()) : -1;
-    }
-
-    @Override
-    public int read(byte[] target, int offset, int length) throws IOException {
-      if (!advance()) {
-        return -1;
-      }
-      int count = Math.min(length, range.remaining());
-      range.get(target, offset, count);
-      return count;
-    }
+  private InputStream download(String key, long bytes) {
+    var position = new AtomicLong();
+    IoCallable<ByteBuffer> next =
+        () -> {
+          long from = position.getAndAdd(COPY_RANGE_BYTES);
+          int count = (int) Math.min(COPY_RANGE_BYTES, bytes - from);
+          return count > 0 ? ByteBuffer.wrap(store.get(key, bytes, from, count)) : null;
+        };
+    return new PieceStream(List.of(next));
   }
 }

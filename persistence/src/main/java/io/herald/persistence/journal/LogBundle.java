@@ -9,11 +9,9 @@ import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 
 /**
@@ -125,7 +123,7 @@ public final class LogBundle implements AutoCloseable {
 
   /** Streams the bundle from its start. This invalidates earlier streams. */
   public InputStream stream() {
-    Queue<IoCallable<ByteBuffer>> sources = new ArrayDeque<>();
+    List<IoCallable<ByteBuffer>> sources = new ArrayList<>();
     var table = ByteBuffer.allocate(parts.size() * ENTRY_BYTES + TRAILER_BYTES);
     for (Part part : parts) {
       sources.add(
@@ -136,7 +134,7 @@ public final class LogBundle implements AutoCloseable {
     }
     endTable(table, parts.size());
     sources.add(() -> table.hasRemaining() ? table : null);
-    return new Pieces(sources);
+    return new PieceStream(sources);
   }
 
   /** Adds the trailer to the entries of the parts, and flips the buffer. */
@@ -166,41 +164,6 @@ public final class LogBundle implements AutoCloseable {
   public void close() throws IOException {
     for (Storage.File handle : handles) {
       handle.close();
-    }
-  }
-
-  /** Concatenates the buffers from several sources. A source returns null at its end. */
-  private static final class Pieces extends InputStream {
-    private final Queue<IoCallable<ByteBuffer>> sources;
-    private ByteBuffer piece;
-
-    Pieces(Queue<IoCallable<ByteBuffer>> sources) {
-      this.sources = sources;
-    }
-
-    private boolean advance() throws IOException {
-      while (!sources.isEmpty() && (piece == null || !piece.hasRemaining())) {
-        piece = sources.element().run();
-        if (piece == null) {
-          sources.remove();
-        }
-      }
-      return !sources.isEmpty();
-    }
-
-    @Override
-    public int read() throws IOException {
-      return advance() ? Byte.toUnsignedInt(piece.get()) : -1;
-    }
-
-    @Override
-    public int read(byte[] target, int offset, int length) throws IOException {
-      if (!advance()) {
-        return -1;
-      }
-      int count = Math.min(length, piece.remaining());
-      piece.get(target, offset, count);
-      return count;
     }
   }
 }

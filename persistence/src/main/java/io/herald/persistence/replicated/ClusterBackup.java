@@ -20,37 +20,18 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /** Takes points from the replicas on this node and on others. Thread-safe and blocking. */
-final class ClusterBackup implements BackupSource {
+record ClusterBackup(
+    StoredIdentity identity,
+    List<LocalReplica> groups,
+    RaftLeadership leadership,
+    KnownNodes nodes,
+    LocalReplicas replicas,
+    StatusExchange exchange,
+    RemoteBackupPart.Source local,
+    Runnable requireAdmitted)
+    implements BackupSource {
   /** A slow node only makes the capture repeat its steps, so do not wait long for it. */
   private static final Duration HOLD_WAIT = Duration.ofSeconds(1);
-
-  private final Runnable requireAdmitted;
-  private final KnownNodes nodes;
-  private final RemoteBackupPart.Source local;
-  private final LocalReplicas replicas;
-  private final StatusExchange exchange;
-  private final StoredIdentity identity;
-  private final List<LocalReplica> groups;
-  private final RaftLeadership leadership;
-
-  ClusterBackup(
-      StoredIdentity identity,
-      List<LocalReplica> groups,
-      RaftLeadership leadership,
-      KnownNodes nodes,
-      LocalReplicas replicas,
-      StatusExchange exchange,
-      RemoteBackupPart.Source local,
-      Runnable requireAdmitted) {
-    this.requireAdmitted = requireAdmitted;
-    this.nodes = nodes;
-    this.local = local;
-    this.replicas = replicas;
-    this.exchange = exchange;
-    this.identity = identity;
-    this.groups = groups;
-    this.leadership = leadership;
-  }
 
   @Override
   public DataFormat format() throws IOException {
