@@ -205,7 +205,7 @@ class GossipTest {
         IntStream.range(0, 3)
             .mapToObj(each -> RaftMember.parse(each + "@" + addresses.get(each)))
             .toList();
-    DiskIdentity.of(founders.get(index), 0)
+    DiskIdentity.of(founders.get(index), 0, Optional.empty())
         .in(new DiskIdentity.Cluster("herald/0", 4, founders, 0, Optional.empty()))
         .write(Files.createDirectory(data.resolve("raft")));
     return data;

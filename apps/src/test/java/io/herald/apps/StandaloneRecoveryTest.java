@@ -114,7 +114,7 @@ class StandaloneRecoveryTest {
   private void writeIdentity() throws IOException {
     Files.delete(data.resolve("clean")); // it lists the logs
     List<RaftMember> all = Stream.of("1@a:1", "2@b:1", "3@c:1").map(RaftMember::parse).toList();
-    DiskIdentity.of(all.get(0), 1)
+    DiskIdentity.of(all.get(0), 1, Optional.empty())
         .in(new DiskIdentity.Cluster("test", KEYS.groups(), all, 0, Optional.empty()))
         .releasing(ABSENT)
         .write(Files.createDirectory(data.resolve("raft")));

@@ -92,7 +92,7 @@ class ChannelCursorTest {
                                     id,
                                     PersistencePlugins.DEFAULTS,
                                     Duration.ofMillis(1),
-                                    new CursorOpened(startOffset, 0),
+                                    new CursorOpened(startOffset, 0, 0),
                                     progress,
                                     leaderEpoch);
                             cursor.open(tail);

@@ -2,8 +2,10 @@ package io.herald.broker.delivery;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.DeferredSpan.Changes;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.PendingMessages;
 import io.herald.persistence.cursor.StoredOutcomes;
@@ -33,7 +35,9 @@ class LedgerCursorTest extends LedgerFixture {
                 OffsetRanges.EMPTY,
                 0,
                 OffsetRanges.EMPTY,
-                0));
+                0,
+                Counters.ZERO,
+                Changes.NONE));
     ledger.finish(1, 5);
     assertThat(ledger.delta()).isNull();
     ledger.deltaConfirmed();

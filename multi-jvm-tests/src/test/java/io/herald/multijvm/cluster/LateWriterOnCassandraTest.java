@@ -14,10 +14,12 @@ import io.herald.multijvm.harness.SharedCassandra;
 import io.herald.persistence.cassandra.CassandraConfig;
 import io.herald.persistence.cassandra.CassandraContact;
 import io.herald.persistence.cursor.CursorEvent;
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
+import io.herald.persistence.cursor.DeferredSpan.Changes;
 import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.cursor.PendingMessages;
 import java.time.Duration;
@@ -67,7 +69,7 @@ class LateWriterOnCassandraTest {
 
   private void play() throws Exception {
     Cursor first = new Cursor(1);
-    first.store(new CursorOpened(0, 0));
+    first.store(new CursorOpened(0, 0, 0));
     first.store(advanced(10));
     Cursor former = new Cursor(2); // writes nothing, so it has no events
     Cursor present = new Cursor(3);
@@ -91,7 +93,9 @@ class LateWriterOnCassandraTest {
         OffsetRanges.EMPTY,
         0,
         OffsetRanges.EMPTY,
-        0);
+        0,
+        Counters.ZERO,
+        Changes.NONE);
   }
 
   /** One leader's view of the cursor, with this test acting as the leader's actor. */

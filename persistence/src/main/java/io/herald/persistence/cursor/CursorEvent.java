@@ -20,11 +20,7 @@ public sealed interface CursorEvent {
    * @param seekCount the initial {@link CursorState.Seeks#count}
    */
   record CursorOpened(long startOffset, long replayedTo, long seekCount)
-      implements CursorEvent, LazilyStored {
-    public CursorOpened(long startOffset, long replayedTo) {
-      this(startOffset, replayedTo, 0);
-    }
-  }
+      implements CursorEvent, LazilyStored {}
 
   /**
    * One flush: all changes to the channel's messages since the previous flush. It is safe to apply
@@ -98,30 +94,6 @@ public sealed interface CursorEvent {
           0,
           StoredOutcomes.Changes.NONE,
           BlockedReasons.NONE);
-    }
-
-    public CursorAdvanced(
-        long ackFloor,
-        OffsetRanges finished,
-        long readTo,
-        PendingMessages pending,
-        OffsetRanges dead,
-        OffsetRanges expired,
-        long dropped,
-        OffsetRanges skipped,
-        long readFrom) {
-      this(
-          ackFloor,
-          finished,
-          readTo,
-          pending,
-          dead,
-          expired,
-          dropped,
-          skipped,
-          readFrom,
-          Counters.ZERO,
-          DeferredSpan.Changes.NONE);
     }
 
     public CursorAdvanced numbered(long newNumber, long newFollows) {

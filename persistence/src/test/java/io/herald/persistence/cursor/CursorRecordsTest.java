@@ -3,12 +3,14 @@ package io.herald.persistence.cursor;
 import static io.herald.persistence.cursor.PendingMessagesTest.pending;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorLeased;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
+import io.herald.persistence.cursor.DeferredSpan.Changes;
 import io.herald.persistence.serialization.GoldenFilesTest;
 import io.herald.testkit.Volume;
 import java.io.NotSerializableException;
@@ -31,11 +33,21 @@ class CursorRecordsTest extends GoldenFilesTest {
   /** Manifest → the object that its golden file contains. */
   static Map<String, Object> samples() {
     Map<String, Object> samples = new TreeMap<>();
-    samples.put("CursorOpened", new CursorOpened(123_456_789, 0));
+    samples.put("CursorOpened", new CursorOpened(123_456_789, 0, 0));
     samples.put(
         "CursorAdvanced",
         new CursorAdvanced(
-            1_000_000, FINISHED, 1_005_000, PENDING, DEAD, EXPIRED, 70_000, SKIPPED, 1_004_000));
+            1_000_000,
+            FINISHED,
+            1_005_000,
+            PENDING,
+            DEAD,
+            EXPIRED,
+            70_000,
+            SKIPPED,
+            1_004_000,
+            Counters.ZERO,
+            Changes.NONE));
     samples.put("CursorEmptied", new CursorEmptied(Long.MAX_VALUE));
     samples.put(
         "CursorLeased",
@@ -126,7 +138,9 @@ class CursorRecordsTest extends GoldenFilesTest {
             OffsetRanges.EMPTY,
             0,
             OffsetRanges.EMPTY,
-            0);
+            0,
+            Counters.ZERO,
+            Changes.NONE);
     assertThat(serializer.toBinary(flush)).hasSizeLessThan(10);
   }
 

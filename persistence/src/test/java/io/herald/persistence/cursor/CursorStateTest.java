@@ -3,11 +3,13 @@ package io.herald.persistence.cursor;
 import static io.herald.persistence.cursor.PendingMessagesTest.pending;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
 import io.herald.persistence.cursor.CursorEvent.CursorEmptied;
 import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorRewound;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
+import io.herald.persistence.cursor.DeferredSpan.Changes;
 import org.junit.jupiter.api.Test;
 
 class CursorStateTest {
@@ -16,7 +18,7 @@ class CursorStateTest {
 
   @Test
   void aCursorOpensAtTheGivenOffset() {
-    CursorState opened = CursorState.startingAt(0).apply(new CursorOpened(7, 0));
+    CursorState opened = CursorState.startingAt(0).apply(new CursorOpened(7, 0, 0));
     assertThat(opened).isEqualTo(CursorState.startingAt(7));
   }
 
@@ -36,7 +38,18 @@ class CursorStateTest {
   private static CursorAdvanced finishing(long floor, long offset) {
     OffsetRanges none = OffsetRanges.EMPTY;
     OffsetRanges finished = OffsetRanges.of(offset, offset + 1);
-    return new CursorAdvanced(floor, finished, 40, PendingMessages.EMPTY, none, none, 0, none, 40);
+    return new CursorAdvanced(
+        floor,
+        finished,
+        40,
+        PendingMessages.EMPTY,
+        none,
+        none,
+        0,
+        none,
+        40,
+        Counters.ZERO,
+        Changes.NONE);
   }
 
   @Test
@@ -52,7 +65,9 @@ class CursorStateTest {
                 OffsetRanges.EMPTY,
                 0,
                 OffsetRanges.EMPTY,
-                0));
+                0,
+                Counters.ZERO,
+                Changes.NONE));
     assertThat(advanced)
         .isEqualTo(
             new CursorState(
@@ -75,7 +90,9 @@ class CursorStateTest {
                 OffsetRanges.EMPTY,
                 0,
                 OffsetRanges.EMPTY,
-                0));
+                0,
+                Counters.ZERO,
+                Changes.NONE));
     assertThat(advanced.ackFloor()).isEqualTo(15);
     assertThat(advanced.acked()).isEqualTo(OffsetRanges.of(20, 25));
     assertThat(advanced.pending()).isEqualTo(pending(30, 0, 2));
@@ -103,7 +120,8 @@ class CursorStateTest {
     assertThat(replaying.apply(new CursorRewound(30)).replayedTo())
         .as("what is written there next is new")
         .isEqualTo(30);
-    assertThat(CursorState.startingAt(0).apply(new CursorOpened(7, 12)).replayedTo()).isEqualTo(12);
+    assertThat(CursorState.startingAt(0).apply(new CursorOpened(7, 12, 0)).replayedTo())
+        .isEqualTo(12);
   }
 
   @Test
@@ -118,7 +136,9 @@ class CursorStateTest {
             OffsetRanges.EMPTY,
             0,
             OffsetRanges.EMPTY,
-            0);
+            0,
+            Counters.ZERO,
+            Changes.NONE);
     CursorState once = HALFWAY.apply(event);
     assertThat(once.apply(event)).isEqualTo(once);
   }
@@ -137,7 +157,9 @@ class CursorStateTest {
                 OffsetRanges.EMPTY,
                 0,
                 OffsetRanges.EMPTY,
-                0));
+                0,
+                Counters.ZERO,
+                Changes.NONE));
     assertThat(late).isEqualTo(CursorState.startingAt(60));
   }
 
@@ -176,7 +198,9 @@ class CursorStateTest {
         OffsetRanges.EMPTY,
         0,
         OffsetRanges.EMPTY,
-        readFrom);
+        readFrom,
+        Counters.ZERO,
+        Changes.NONE);
   }
 
   @Test
@@ -211,7 +235,9 @@ class CursorStateTest {
             OffsetRanges.of(11, 12, 40, 42),
             0,
             OffsetRanges.of(42, 44),
-            40);
+            40,
+            Counters.ZERO,
+            Changes.NONE);
     CursorState once = HALFWAY.apply(event);
     assertThat(once.retired().dead().count()).isEqualTo(1);
     assertThat(once.retired().expired().count()).isEqualTo(3);
@@ -250,7 +276,9 @@ class CursorStateTest {
                     OffsetRanges.EMPTY,
                     0,
                     OffsetRanges.EMPTY,
-                    0));
+                    0,
+                    Counters.ZERO,
+                    Changes.NONE));
     assertThat(counted.ackFloor()).isEqualTo(6);
     assertThat(counted.retired().dropped()).isEqualTo(3);
     assertThat(
@@ -273,6 +301,8 @@ class CursorStateTest {
         OffsetRanges.EMPTY,
         count,
         OffsetRanges.EMPTY,
-        0);
+        0,
+        Counters.ZERO,
+        Changes.NONE);
   }
 }

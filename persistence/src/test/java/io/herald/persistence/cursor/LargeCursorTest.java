@@ -4,7 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
 import io.herald.persistence.RecordSerializer;
+import io.herald.persistence.cursor.CursorEvent.Counters;
 import io.herald.persistence.cursor.CursorEvent.CursorAdvanced;
+import io.herald.persistence.cursor.DeferredSpan.Changes;
 import io.herald.persistence.replicated.settings.ReplicaSettings;
 import io.herald.testkit.Seeds;
 import io.herald.testkit.Volume;
@@ -140,7 +142,18 @@ class LargeCursorTest {
 
     OffsetRanges expired = state.unfinished().within(1, readTo);
     List<CursorAdvanced> parts =
-        new CursorAdvanced(0, expired, readTo, PendingMessages.EMPTY, NONE, expired, 0, NONE, 0)
+        new CursorAdvanced(
+                0,
+                expired,
+                readTo,
+                PendingMessages.EMPTY,
+                NONE,
+                expired,
+                0,
+                NONE,
+                0,
+                Counters.ZERO,
+                Changes.NONE)
             .split(50_000);
     for (CursorAdvanced part : parts) {
       assertThat(serializer.toBinary(part).length).isLessThan(1 << 20);
@@ -161,7 +174,8 @@ class LargeCursorTest {
 
   private static CursorAdvanced flush(
       long floor, OffsetRanges finished, long readTo, PendingMessages pending) {
-    return new CursorAdvanced(floor, finished, readTo, pending, NONE, NONE, 0, NONE, 0);
+    return new CursorAdvanced(
+        floor, finished, readTo, pending, NONE, NONE, 0, NONE, 0, Counters.ZERO, Changes.NONE);
   }
 
   /** A few long ranges, or many short ones. */

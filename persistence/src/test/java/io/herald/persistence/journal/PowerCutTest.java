@@ -108,7 +108,7 @@ final class PowerCutTest {
         var system = new StoreSystem(data, storage, Durability.POWER)) {
       var journal = new JournalProbe(system, system.journal());
       List<CursorEvent> events =
-          List.of(new CursorEvent.CursorOpened(0, 0), new CursorEvent.CursorEmptied(7));
+          List.of(new CursorEvent.CursorOpened(0, 0, 0), new CursorEvent.CursorEmptied(7));
       for (int i = 0; i < events.size(); i++) {
         journal.send(List.of(JournalProbe.atomic(JournalProbe.event("c", i + 1, events.get(i)))));
         journal.expect(JournalProtocol.WriteMessagesSuccessful$.class);
@@ -118,7 +118,7 @@ final class PowerCutTest {
     }
     try (var system = new StoreSystem(cut, Durability.POWER)) {
       assertThat(new JournalProbe(system, system.journal()).replayAll("c").payloads())
-          .containsExactly(new CursorEvent.CursorOpened(0, 0), new CursorEvent.CursorEmptied(7));
+          .containsExactly(new CursorEvent.CursorOpened(0, 0, 0), new CursorEvent.CursorEmptied(7));
     }
   }
 

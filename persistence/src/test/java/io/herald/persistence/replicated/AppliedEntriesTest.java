@@ -50,7 +50,9 @@ class AppliedEntriesTest {
     var cluster = new DiskIdentity.Cluster("test", CHILD, MEMBERS, 0, Optional.empty());
     identity =
         new StoredIdentity(
-            directory, DiskIdentity.of(MEMBERS.get(0), 1 << 20).in(cluster), () -> {});
+            directory,
+            DiskIdentity.of(MEMBERS.get(0), 1 << 20, Optional.empty()).in(cluster),
+            () -> {});
   }
 
   @ParameterizedTest

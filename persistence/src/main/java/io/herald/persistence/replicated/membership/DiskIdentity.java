@@ -105,11 +105,6 @@ public record DiskIdentity(
     }
   }
 
-  /** The identity of a disk that has no cluster yet. */
-  public static DiskIdentity of(RaftMember self, int changeBytesMax) {
-    return of(self, changeBytesMax, Optional.empty());
-  }
-
   /** The identity of a disk that has no cluster yet, but may have the data of a backup point. */
   public static DiskIdentity of(RaftMember self, int changeBytesMax, Optional<Restored> restored) {
     return new DiskIdentity(

@@ -70,10 +70,6 @@ public final class ProposalQueue {
   }
 
   /** Completes when the change is committed and this node has applied it. */
-  public CompletableFuture<Done> add(ByteBuffer bytes, long nowNanos) {
-    return add(bytes, false, nowNanos);
-  }
-
   CompletableFuture<Done> add(ByteBuffer bytes, boolean isCompressible, long nowNanos) {
     Change change;
     synchronized (this) {

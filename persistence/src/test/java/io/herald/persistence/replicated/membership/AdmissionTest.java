@@ -37,7 +37,8 @@ class AdmissionTest {
   }
 
   private static DiskIdentity founder(RaftMember self) {
-    return DiskIdentity.of(self, 0).in(Cluster.begin("herald", self, List.of(self), 3));
+    return DiskIdentity.of(self, 0, Optional.empty())
+        .in(Cluster.begin("herald", self, List.of(self), 3));
   }
 
   @Test
@@ -68,7 +69,7 @@ class AdmissionTest {
   void noSeedBootstrapsWhileANodeThatHasContactedOneOfThemIsSilent() {
     List<Endpoint> seeds = IntStream.rangeClosed(1, 3).mapToObj(i -> member(i).node()).toList();
     NodeStatus contacted =
-        DiskIdentity.of(member(3), 0)
+        DiskIdentity.of(member(3), 0, Optional.empty())
             .contacted(List.of(member(4).node()))
             .status("herald", "", Optional.empty(), List.of(), Set.of());
     var answers = new HashMap<>(Map.of(seeds.get(1), newcomer(2), seeds.get(2), contacted));
@@ -86,7 +87,7 @@ class AdmissionTest {
         .startsWith("Waiting for " + seeds.get(2));
     answers.put(
         seeds.get(2),
-        DiskIdentity.of(member(3), 0)
+        DiskIdentity.of(member(3), 0, Optional.empty())
             .contacted(List.of(member(4).node()))
             .status("herald", "", Optional.empty(), List.of(), Set.of()));
     assertThat(Admission.enter(newcomer(2), true, seeds, answers).reason())
@@ -214,6 +215,7 @@ class AdmissionTest {
   }
 
   private static NodeStatus status(RaftMember self, Set<Integer> quarantined) {
-    return DiskIdentity.of(self, 0).status("herald", "", Optional.empty(), List.of(), quarantined);
+    return DiskIdentity.of(self, 0, Optional.empty())
+        .status("herald", "", Optional.empty(), List.of(), quarantined);
   }
 }

@@ -21,7 +21,7 @@ class ProposalQueueTest {
   }
 
   private CompletableFuture<Done> add(int bytes) {
-    return queue.add(ByteBuffer.allocate(bytes), 0);
+    return queue.add(ByteBuffer.allocate(bytes), false, 0);
   }
 
   private boolean isBusy() {
@@ -96,8 +96,8 @@ class ProposalQueueTest {
   void largeProposalsAreSentOneAtATime() {
     queue.limitEntryBytes(20 << 20);
     ByteBuffer large = ByteBuffer.allocate(17 << 20);
-    var unused = queue.add(large, 0);
-    var unusedToo = queue.add(large, 0);
+    var unused = queue.add(large, false, 0);
+    var unusedToo = queue.add(large, false, 0);
     Proposal first = queue.next();
     assertThat(queue.next()).isNull();
     queue.ended(first);

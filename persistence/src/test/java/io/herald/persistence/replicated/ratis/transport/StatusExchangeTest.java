@@ -93,7 +93,7 @@ class StatusExchangeTest {
 
   private NodeStatus inZone(String zone, long freeBytes) {
     var disk = new DiskStatus(100, freeBytes, 0, false);
-    return DiskIdentity.of(RaftMember.parse("0@" + node), 0)
+    return DiskIdentity.of(RaftMember.parse("0@" + node), 0, Optional.empty())
         .status("herald", zone, Optional.of(disk), List.of(), Set.of());
   }
 
