@@ -2,7 +2,7 @@ package io.herald.http;
 
 import static java.util.Comparator.comparingLong;
 
-import io.herald.persistence.topic.TopicSpec;
+import io.herald.broker.request.OrderingRules;
 import io.herald.protocol.message.DedupKey;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -55,10 +55,10 @@ final class EventParts {
   }
 
   private List<List<Integer>> splitRest(int keyPartitions) {
-    TopicSpec spec = TopicSpec.of(keyPartitions);
     Map<Integer, List<Integer>> byPartition = new LinkedHashMap<>();
     for (int n = rest.nextSetBit(0); n >= 0; n = rest.nextSetBit(n + 1)) {
-      byPartition.computeIfAbsent(spec.partitionOf(keyAt(n)), none -> new ArrayList<>()).add(n);
+      int partition = OrderingRules.partitionOf(keyAt(n), keyPartitions);
+      byPartition.computeIfAbsent(partition, none -> new ArrayList<>()).add(n);
     }
     List<List<Integer>> largestFirst = new ArrayList<>(byPartition.values()); // for the rate limit
     largestFirst.sort(

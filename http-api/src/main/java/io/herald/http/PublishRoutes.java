@@ -29,7 +29,6 @@ import io.herald.http.server.EventHeaders;
 import io.herald.http.server.FastPath;
 import io.herald.http.server.HttpClientStats;
 import io.herald.http.server.HttpRuntime;
-import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.command.PublishParameters;
 import io.herald.protocol.message.DedupKey;
@@ -589,19 +588,19 @@ record PublishRoutes(HttpRuntime runtime, Broker broker, BrokerSettings limits) 
       return broker
           .createTopic(topic, 0, false)
           .thenCompose(done -> broker.ask(topic, new ShowConfig(), options.cancellation()))
-          .thenApply(results -> results.as(ConfigShown.class).get(0).spec())
+          .thenApply(results -> results.as(ConfigShown.class).get(0))
           .thenComposeAsync(
-              spec ->
-                  findStored(parts, spec)
+              shown ->
+                  findStored(parts, shown)
                       .thenCompose(
-                          done -> publishParts(events, parts, spec.keyPartitions(), whole)),
+                          done -> publishParts(events, parts, shown.keyPartitions(), whole)),
               runtime.executor());
     }
 
-    private CompletionStage<?> findStored(EventParts parts, TopicSpec spec) {
+    private CompletionStage<?> findStored(EventParts parts, ConfigShown shown) {
       Optional<DedupKey> once = options.metadata().key();
-      return once.isPresent() && spec.hasMovedKeys() && spec.expandedMillis() > 0
-          ? parts.findStored(spec.keyPartitions(), once.get(), this::firstKnown)
+      return once.isPresent() && shown.hasMovedKeys()
+          ? parts.findStored(shown.keyPartitions(), once.get(), this::firstKnown)
           : DONE;
     }
 

@@ -72,6 +72,11 @@ public final class OrderingRules {
             .anyMatch(each -> each.equals(OrderBy.KEY) || each.equals(OrderBy.PARTITION));
   }
 
+  /** The partition of a key, if keys are spread over this many. */
+  public static int partitionOf(String key, int keyPartitions) {
+    return TopicSpec.of(keyPartitions).partitionOf(key);
+  }
+
   private static Stream<OrderBy> orders(Map<ChannelName, SettingValues> channels) {
     return channels.values().stream().map(OrderingRules::orderBy);
   }

@@ -31,6 +31,15 @@ public record ShowConfig() implements PartitionRequest, Retryable {
       return spec.partitions();
     }
 
+    public int keyPartitions() {
+      return spec.keyPartitions();
+    }
+
+    /** Whether an expansion has moved keys, and {@link FindKeys} is available to find them. */
+    public boolean hasMovedKeys() {
+      return spec.hasMovedKeys() && spec.expandedMillis() > 0;
+    }
+
     public boolean hasOrderedTopic() {
       return spec.isOrdered();
     }
