@@ -452,7 +452,7 @@ class OpenApiTest {
           SCHEMAS.getSchema(
               root.toString().replace("#/components/schemas/", "#/$defs/"),
               SchemaValidatorsConfig.builder().formatAssertionsEnabled(true).build());
-      softly.assertThat(validator.validate(value)).as("%s and http-api.yaml", what).isEmpty();
+      softly.assertThat(validator.validate(value)).as("%s and its description", what).isEmpty();
     }
 
     /** Checks that the endpoints reject values outside each described range or list of words. */

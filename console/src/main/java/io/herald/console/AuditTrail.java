@@ -1,5 +1,9 @@
 package io.herald.console;
 
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Operation.Verb;
+import io.herald.http.operation.Operations;
+import io.herald.http.operation.Parameter;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.QueryParameters;
@@ -12,11 +16,13 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -41,46 +47,7 @@ final class AuditTrail {
 
   private static final int NOT_FOUND = 404;
   private static final int NOT_AVAILABLE = 503;
-  private static final Pattern PREVIEWED =
-      Pattern.compile(
-          "POST /(channel/(create|seek|setoffset|redrive|replay|config)"
-              + "|topic/(skip-lost|config|apply))");
   private static final Pattern MILLIS = Pattern.compile("timestamp:([0-9]{13})\\b");
-
-  /** The action of an endpoint in words; {@code %s} in the object is a topic or channel. */
-  private record Verb(String present, String past, String object) {}
-
-  private static final Map<String, Verb> VERBS =
-      Map.ofEntries(
-          Map.entry("create", new Verb("create", "created", "%s")),
-          Map.entry("delete", new Verb("delete", "deleted", "%s")),
-          Map.entry("empty", new Verb("empty", "emptied", "%s")),
-          Map.entry("pause", new Verb("pause", "paused", "%s")),
-          Map.entry("unpause", new Verb("unpause", "unpaused", "%s")),
-          Map.entry("config", new Verb("change", "changed", "settings of %s")),
-          Map.entry("expand", new Verb("add", "added", "partitions to %s")),
-          Map.entry("tombstone", new Verb("hide", "hid", "%s on a node")),
-          Map.entry("seek", new Verb("move", "moved", "%s to another message")),
-          Map.entry("setoffset", new Verb("move", "moved", "%s to another message")),
-          Map.entry("skip-lost", new Verb("skip", "skipped", "lost messages in %s")),
-          Map.entry("cancel", new Verb("cancel", "canceled", "a deferred message in %s")),
-          Map.entry("redrive", new Verb("redrive", "redrove", "dead letters to %s")),
-          Map.entry("unblock", new Verb("unblock", "unblocked", "keys in %s")),
-          Map.entry("close", new Verb("close", "closed", "a connection")),
-          Map.entry("enable", new Verb("trace", "traced", "%s")),
-          Map.entry("disable", new Verb("stop", "stopped", "tracing %s")),
-          Map.entry("log_level", new Verb("set", "set", "the log level")),
-          Map.entry("recover", new Verb("recover", "recovered", "Raft groups without a quorum")),
-          Map.entry("remove", new Verb("remove", "removed", "a node from the cluster")),
-          Map.entry("drain", new Verb("stop", "stopped", "a node")),
-          Map.entry("freeze", new Verb("freeze", "froze", "the site")),
-          Map.entry("unfreeze", new Verb("unfreeze", "unfroze", "the site")),
-          Map.entry("replay", new Verb("replay", "replayed", "messages to %s")),
-          Map.entry("schedule", new Verb("set", "set", "a schedule of %s")),
-          Map.entry("schedule/delete", new Verb("delete", "deleted", "a schedule of %s")),
-          Map.entry("schedule/run", new Verb("run", "ran", "a schedule of %s")),
-          Map.entry("message/cancel", new Verb("cancel", "canceled", "deferred messages in %s")),
-          Map.entry("removal/cancel", new Verb("cancel", "canceled", "the removal of a node")));
 
   private AuditTrail() {}
 
@@ -104,17 +71,37 @@ final class AuditTrail {
       return Duration.between(earlier, at).abs().compareTo(limit) <= 0;
     }
 
+    /** The operation, if this is a change over HTTP. */
+    private Optional<Operation> change() {
+      return change(what.substring(what.indexOf(' ') + 1));
+    }
+
+    private Optional<Operation> change(String path) {
+      return what.startsWith("GET ") ? Optional.empty() : Operations.find("POST", path);
+    }
+
+    /** A change that the console has rejected has the console's own path before the operation's. */
+    private Optional<Verb> verb() {
+      return IntStream.range(0, what.length())
+          .filter(at -> what.charAt(at) == '/')
+          .boxed()
+          .flatMap(at -> change(what.substring(at)).stream())
+          .findFirst()
+          .flatMap(Operation::verb);
+    }
+
     /**
-     * Whether this is a dry run on an endpoint that supports it. Other endpoints ignore {@code
-     * dry_run}, so it must not hide their changes.
+     * Whether this is a dry run on an endpoint that supports it, and so declares a default. Other
+     * endpoints ignore {@code dry_run}, so it must not hide their changes.
      */
     private boolean isPreview() {
       try {
-        if (what.equals("POST /cluster/recover")) {
+        if (change().flatMap(it -> it.parameter("execute")).isPresent()) {
           return query.length() < AuditLog.TEXT_LENGTH_MAX // otherwise execute may be cut off
               && !QueryParameters.parse(query).isTrue("execute");
         }
-        return PREVIEWED.matcher(what).matches() && QueryParameters.parse(query).isTrue("dry_run");
+        return change().flatMap(it -> it.parameter("dry_run")).map(Parameter::fallback).isPresent()
+            && QueryParameters.parse(query).isTrue("dry_run");
       } catch (HttpError malformed) {
         return false;
       }
@@ -239,13 +226,9 @@ final class AuditTrail {
   }
 
   private static String sentence(Entry entry, boolean isDone) {
-    String path = entry.what();
     String of = entry.channel().isEmpty() ? entry.topic() : entry.topic() + "/" + entry.channel();
-    boolean isChange = !path.startsWith("GET ");
-    Verb verb = isChange ? verb(path) : null;
-    if (verb == null) {
-      verb = new Verb("call", "called", path + (of.isEmpty() ? "" : " for " + of));
-    }
+    String call = entry.what() + (of.isEmpty() ? "" : " for " + of);
+    Verb verb = entry.verb().orElse(new Verb("call", "called", call));
     String details =
         Stream.concat(
                 Stream.of(entry.query().replace('+', ' ').split("&", -1)), Stream.of(entry.value()))
@@ -263,13 +246,6 @@ final class AuditTrail {
         + " "
         + verb.object().replace("%s", of)
         + (readable.isEmpty() ? "" : " (" + readable + ")");
-  }
-
-  /** The verb for the last two segments of a path, or else for the last; null if there is none. */
-  private static Verb verb(String path) {
-    int last = path.lastIndexOf('/');
-    String lastTwo = path.substring(path.lastIndexOf('/', last - 1) + 1);
-    return VERBS.getOrDefault(lastTwo, VERBS.get(path.substring(last + 1)));
   }
 
   private static String decoded(String text) {

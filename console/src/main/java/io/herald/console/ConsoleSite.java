@@ -308,7 +308,7 @@ public final class ConsoleSite implements HttpSite {
     QueryParameters query = user.query();
     return cluster
         .changes()
-        .make(user, request.method().value(), endpoint, query, body)
+        .make(user, request.method().value(), "/" + endpoint, body)
         .thenApplyAsync(
             outcome -> {
               notifications.send(

@@ -399,12 +399,7 @@ record NsqadminApi(
       Sender user, String path, String topic, String more) {
     String query = "topic=" + Paths.encode(topic) + more;
     HttpRequest request = user.request().withUri(Uri.create("/" + path + "?" + query));
-    return changes.make(
-        new Sender(request, user.caller()),
-        "POST",
-        path,
-        QueryParameters.parse(query),
-        new byte[0]);
+    return changes.make(new Sender(request, user.caller()), "POST", "/" + path, new byte[0]);
   }
 
   private static HttpError upstream(HttpError error) {

@@ -1,8 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.MANAGE_TOPIC;
-import static io.herald.http.route.Access.MONITOR_TOPIC;
 import static java.util.function.Predicate.not;
 
 import akka.http.javadsl.model.HttpResponse;
@@ -23,6 +20,8 @@ import io.herald.broker.seek.DescribeUndo;
 import io.herald.broker.seek.FindPosition.Position;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.seek.Undo;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.Cancelled;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
@@ -60,13 +59,13 @@ record ChannelRoutes(Broker broker) {
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
     Function<Exchange, ChannelRoutes> of = it -> new ChannelRoutes(brokers.apply(it));
     routes
-        .add("POST", "/channel/create", MANAGE_TOPIC, it -> of.apply(it).create(it))
-        .addReading("POST", "/channel/setoffset", ADMIN_TOPIC, it -> of.apply(it).setOffset(it))
-        .addOwn("POST", "/channel/seek", ADMIN_TOPIC, it -> of.apply(it).seek(it))
-        .addOwn("GET", "/topic/undo", MONITOR_TOPIC, it -> of.apply(it).undo(it))
-        .addOwn("POST", "/topic/skip-lost", ADMIN_TOPIC, it -> of.apply(it).skipLost(it))
-        .addOwn("POST", "/channel/cancel", ADMIN_TOPIC, it -> of.apply(it).cancel(it))
-        .addOwn("POST", "/channel/unblock", ADMIN_TOPIC, it -> of.apply(it).unblock(it));
+        .add(ChannelOperations.CREATE, it -> of.apply(it).create(it))
+        .add(ChannelOperations.SET_OFFSET, it -> of.apply(it).setOffset(it))
+        .add(ChannelOperations.SEEK, it -> of.apply(it).seek(it))
+        .add(TopicOperations.UNDO, it -> of.apply(it).undo(it))
+        .add(TopicOperations.SKIP_LOST, it -> of.apply(it).skipLost(it))
+        .add(ChannelOperations.CANCEL, it -> of.apply(it).cancel(it))
+        .add(ChannelOperations.UNBLOCK, it -> of.apply(it).unblock(it));
   }
 
   /**
@@ -148,10 +147,8 @@ record ChannelRoutes(Broker broker) {
   /** Says whether emptying or deleting the topic, or the given channel, could be undone. */
   private CompletionStage<UndoDescription> undo(Exchange exchange) {
     Optional<ChannelName> channel = exchange.query().find("channel").map(any -> exchange.channel());
-    String action = exchange.query().find("action").orElse("");
-    if (!action.equals("empty") && !action.equals("delete")) {
-      throw HttpError.invalid("action: must be empty or delete");
-    } else if (action.equals("delete") && channel.isEmpty()) {
+    String action = exchange.query().either("action");
+    if (action.equals("delete") && channel.isEmpty()) {
       throw HttpError.invalid("channel: required, because deleting a topic can never be undone");
     }
     Undo.Action ofChannel = action.equals("delete") ? Undo.Action.DELETE_CHANNEL : Undo.Action.SKIP;
@@ -177,8 +174,7 @@ record ChannelRoutes(Broker broker) {
 
   /** The partition to seek in; all by default. It cannot be combined with a message ID. */
   private static int partition(QueryParameters query, SeekTarget target) {
-    int partition =
-        (int) query.number("partition", 0, MessageId.PARTITION_MAX, PartitionRequest.ALL);
+    int partition = query.number("partition", PartitionRequest.ALL);
     if (partition != PartitionRequest.ALL && target.kind() == SeekTarget.Kind.MESSAGE) {
       throw HttpError.invalid(
           "partition: not allowed with id:, which already determines the partition");
@@ -190,10 +186,7 @@ record ChannelRoutes(Broker broker) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
     QueryParameters query = exchange.query();
-    String action = query.find("action").orElse("");
-    if (!action.equals("retry") && !action.equals("skip")) {
-      throw HttpError.invalid("action: must be retry or skip");
-    }
+    String action = query.either("action");
     long id = query.find("id").isPresent() ? query.messageIds(1).get(0) : MessageId.NONE;
     return broker
         .ask(topic, new UnblockKeys(channel, id, action.equals("retry")))

@@ -1,8 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_NODE;
-import static io.herald.http.route.Access.MONITOR_NODE;
-import static io.herald.http.route.Access.OPEN;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
@@ -10,6 +7,8 @@ import akka.http.javadsl.model.HttpResponse;
 import io.herald.cluster.membership.RecoveryReport;
 import io.herald.cluster.node.NodeActors;
 import io.herald.http.NodeStatus.HealthResult;
+import io.herald.http.operation.ClusterOperations;
+import io.herald.http.operation.NodeOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import io.herald.http.response.Responses;
@@ -42,24 +41,17 @@ final class ClusterRoutes {
       RouteTable routes, NodeStatus node, HttpRuntime runtime, Supplier<Optional<String>> trouble) {
     routes
         .add(
-            "GET",
-            "/ping",
-            OPEN,
+            NodeOperations.PING,
             exchange -> ping(runtime, () -> trouble.get().map(exchange::disclosed)))
-        .addOwn(
-            "GET",
-            "/ready",
-            OPEN,
-            it -> health(it, node.ready(isToPublish(it)), Ready::new, "NOT_READY"))
-        .addOwn("GET", "/alive", OPEN, it -> health(it, node.alive(), Alive::new, "NOT_ALIVE"));
-  }
-
-  private static boolean isToPublish(Exchange exchange) {
-    return switch (exchange.query().find("access").orElse("r")) {
-      case "r" -> false;
-      case "w" -> true;
-      default -> throw HttpError.invalid("access: must be r or w");
-    };
+        .add(
+            NodeOperations.READY,
+            it ->
+                health(
+                    it,
+                    node.ready(it.query().either("access").equals("w")),
+                    Ready::new,
+                    "NOT_READY"))
+        .add(NodeOperations.ALIVE, it -> health(it, node.alive(), Alive::new, "NOT_ALIVE"));
   }
 
   private static CompletionStage<HttpResponse> ping(
@@ -78,22 +70,16 @@ final class ClusterRoutes {
   /** Adds the cluster endpoints, which the lookup port serves. */
   static void addTo(RouteTable routes, NodeStatus node) {
     routes
-        .addOwn("GET", "/cluster", MONITOR_NODE, any -> completedFuture(node.cluster()))
-        .addOwn("POST", "/cluster/drain", ADMIN_NODE, exchange -> drain(exchange, node))
-        .addOwn("POST", "/cluster/freeze", ADMIN_NODE, it -> audited(it, freeze(it, node)))
-        .addOwn(
-            "POST",
-            "/cluster/unfreeze",
-            ADMIN_NODE,
+        .add(ClusterOperations.STATUS, any -> completedFuture(node.cluster()))
+        .add(ClusterOperations.DRAIN, exchange -> drain(exchange, node))
+        .add(ClusterOperations.FREEZE, it -> audited(it, freeze(it, node)))
+        .add(
+            ClusterOperations.UNFREEZE,
             it -> audited(it, node.unfreeze(it.query().isTrue("confirm"))))
-        .addOwn("POST", "/cluster/remove", ADMIN_NODE, exchange -> remove(exchange, node))
-        .addOwn("GET", "/cluster/removal", ADMIN_NODE, exchange -> removal(exchange, node))
-        .addOwn(
-            "POST",
-            "/cluster/removal/cancel",
-            ADMIN_NODE,
-            exchange -> cancelRemoval(exchange, node))
-        .addOwn("POST", "/cluster/recover", ADMIN_NODE, exchange -> recover(exchange, node));
+        .add(ClusterOperations.REMOVE, exchange -> remove(exchange, node))
+        .add(ClusterOperations.REMOVAL, exchange -> removal(exchange, node))
+        .add(ClusterOperations.CANCEL_REMOVAL, exchange -> cancelRemoval(exchange, node))
+        .add(ClusterOperations.RECOVER, exchange -> recover(exchange, node));
   }
 
   private record Ready(boolean ready, SortedMap<String, String> problems) {}

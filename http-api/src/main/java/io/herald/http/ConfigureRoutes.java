@@ -2,8 +2,6 @@ package io.herald.http;
 
 import static io.herald.config.RuntimeSettings.CHANNEL;
 import static io.herald.config.RuntimeSettings.TOPIC;
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.MONITOR_TOPIC;
 
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.PreviewSettings;
@@ -24,6 +22,9 @@ import io.herald.config.OrderBy;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
 import io.herald.config.StoreSettings;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.MessageOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ResponseBodies.Config;
 import io.herald.http.response.ResponseBodies.ConfigValue;
@@ -75,24 +76,19 @@ record ConfigureRoutes(
     Function<Exchange, ConfigureRoutes> of =
         it -> new ConfigureRoutes(brokers.apply(it), node.get(), hasIndependentNodes, schedules);
     routes
-        .addOwn("GET", "/topic/config", MONITOR_TOPIC, it -> of.apply(it).show(it, TOPIC))
-        .addOwn("POST", "/topic/config", ADMIN_TOPIC, it -> of.apply(it).change(it, TOPIC))
-        .addOwnNaming(
-            "POST",
-            "/topic/apply",
-            ADMIN_TOPIC,
+        .add(TopicOperations.SETTINGS, it -> of.apply(it).show(it, TOPIC))
+        .add(TopicOperations.CONFIGURE, it -> of.apply(it).change(it, TOPIC))
+        .addNaming(
+            TopicOperations.APPLY,
             ConfigureRoutes::topicsInBody,
             (it, body) -> of.apply(it).apply(it, body))
-        .addOwn("GET", "/channel/config", MONITOR_TOPIC, it -> of.apply(it).show(it, CHANNEL))
-        .addOwnNaming(
-            "POST",
-            "/channel/config",
-            ADMIN_TOPIC,
+        .add(ChannelOperations.SETTINGS, it -> of.apply(it).show(it, CHANNEL))
+        .addNaming(
+            ChannelOperations.CONFIGURE,
             ConfigureRoutes::topicsInQuery,
             (it, body) -> of.apply(it).change(it, CHANNEL))
-        .addOwn(
-            "POST", "/message/trace/enable", ADMIN_TOPIC, it -> of.apply(it).trace(it, oneIn(it)))
-        .addOwn("POST", "/message/trace/disable", ADMIN_TOPIC, it -> of.apply(it).trace(it, "0"));
+        .add(MessageOperations.ENABLE_TRACING, it -> of.apply(it).trace(it, oneIn(it)))
+        .add(MessageOperations.DISABLE_TRACING, it -> of.apply(it).trace(it, "0"));
   }
 
   private static Stream<TopicName> topicsInQuery(Exchange exchange, byte[] unusedBody) {

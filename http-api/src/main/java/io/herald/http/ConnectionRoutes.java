@@ -1,8 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_ANY;
-import static io.herald.http.route.Access.MONITOR_OWN_TOPICS;
-
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
 import io.herald.broker.stats.BrokerStats;
@@ -13,6 +10,7 @@ import io.herald.broker.stats.ClientStats.Consumed;
 import io.herald.broker.stats.Transport;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.text.Printable;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.ConnectionList;
 import io.herald.http.response.ConnectionList.Connection;
 import io.herald.http.response.ConnectionList.ConnectionTraffic;
@@ -26,7 +24,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -37,19 +34,14 @@ import java.util.stream.Stream;
  * others.
  */
 record ConnectionRoutes(BrokerStats stats) {
-  private static final int LIMIT_MAX = 1000;
   private static final int TOPICS_MAX = 10;
   private static final int TEXT_LENGTH_MAX = 128;
 
   static void addTo(RouteTable routes, BrokerStats stats) {
     ConnectionRoutes own = new ConnectionRoutes(stats);
     routes
-        .addOwn(
-            "GET",
-            "/connections",
-            MONITOR_OWN_TOPICS,
-            it -> CompletableFuture.completedFuture(own.list(it)))
-        .addOwn("POST", "/connection/close", ADMIN_ANY, own::close);
+        .addNow(MonitorOperations.CONNECTIONS, own::list)
+        .add(MonitorOperations.CLOSE_CONNECTION, own::close);
   }
 
   /** A connection with its rates, which must not change while the list is sorted. */
@@ -67,7 +59,7 @@ record ConnectionRoutes(BrokerStats stats) {
 
   private ConnectionList list(Exchange exchange) {
     Caller caller = exchange.caller().orElse(Caller.ANONYMOUS);
-    long limit = exchange.query().number("limit", 1, LIMIT_MAX, ConnectionList.LIMIT_DEFAULT);
+    long limit = exchange.query().number("limit");
     Optional<TopicName> topic = exchange.query().find("topic").map(any -> exchange.topic());
     String text = exchange.query().find("contains").orElse("").strip().toLowerCase(Locale.ROOT);
     Instant now = NodeClock.instant();

@@ -3,7 +3,6 @@ package io.herald.http;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_ABSENT;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_DEFAULT;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
-import static io.herald.http.route.Access.CONSUME;
 
 import akka.Done;
 import akka.http.javadsl.model.HttpHeader;
@@ -29,6 +28,7 @@ import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.http.operation.ConsumeOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -67,8 +67,6 @@ import java.util.function.Predicate;
  * requeue or touch them.
  */
 record ConsumeRoutes(Broker broker, Duration delayMax) {
-  private static final int MESSAGES_MAX = 1000;
-  private static final int MESSAGES_DEFAULT = 10;
   private static final Duration WAIT_DEFAULT = Duration.ofSeconds(20);
 
   /** By then, the probes of {@link ClientWatch} have detected a closed connection. */
@@ -191,13 +189,10 @@ record ConsumeRoutes(Broker broker, Duration delayMax) {
       Predicate<TopicName> hasAmbiguousIds) {
     Function<Exchange, ConsumeRoutes> of = it -> new ConsumeRoutes(brokers.apply(it), delayMax);
     routes
-        .addOwn("POST", "/channel/receive", CONSUME, it -> of.apply(it).guardedReceive(it))
-        .addOwnReading(
-            "POST", "/channel/finish", CONSUME, it -> of.apply(it).settle(it, Settlement.FINISH))
-        .addOwnReading(
-            "POST", "/channel/requeue", CONSUME, it -> of.apply(it).requeue(it, hasAmbiguousIds))
-        .addOwnReading(
-            "POST", "/channel/touch", CONSUME, it -> of.apply(it).settle(it, Settlement.TOUCH));
+        .add(ConsumeOperations.RECEIVE, it -> of.apply(it).guardedReceive(it))
+        .add(ConsumeOperations.FINISH, it -> of.apply(it).settle(it, Settlement.FINISH))
+        .add(ConsumeOperations.REQUEUE, it -> of.apply(it).requeue(it, hasAmbiguousIds))
+        .add(ConsumeOperations.TOUCH, it -> of.apply(it).settle(it, Settlement.TOUCH));
   }
 
   private CompletionStage<HttpResponse> guardedReceive(Exchange exchange) {
@@ -255,7 +250,7 @@ record ConsumeRoutes(Broker broker, Duration delayMax) {
         new ReceiveRequest(
             topic,
             channel,
-            (int) query.number("max", 1, MESSAGES_MAX, MESSAGES_DEFAULT),
+            query.number("max"),
             wait,
             query.duration("timeout", SHORTEST, Duration.ofDays(365)),
             client(exchange),

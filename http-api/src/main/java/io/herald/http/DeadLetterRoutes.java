@@ -1,8 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.SEARCH_TOPIC;
-
 import io.herald.broker.Broker;
 import io.herald.broker.inspect.MessageFilter;
 import io.herald.broker.inspect.MessageQuery;
@@ -11,6 +8,7 @@ import io.herald.broker.redrive.DeadLetterFilter;
 import io.herald.broker.redrive.DeadLetterScan;
 import io.herald.broker.redrive.DeadLetterScan.Scanned;
 import io.herald.broker.redrive.Redrive;
+import io.herald.http.operation.ChannelOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.InChannel;
@@ -42,16 +40,14 @@ record DeadLetterRoutes(Broker broker) {
   /** The maximum number of reason shapes that are counted; consumers choose the texts. */
   private static final int REASONS_MAX = 1000;
 
-  private static final int REDRIVE_LIMIT_DEFAULT = 1000;
-
   /** Heap for one redrive batch: a 1 MiB message read as a dead letter, parsed and republished. */
   private static final long REDRIVE_BYTES = 8 << 20;
 
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
     Function<Exchange, DeadLetterRoutes> of = it -> new DeadLetterRoutes(brokers.apply(it));
     routes
-        .addOwn("GET", "/channel/dead/reasons", SEARCH_TOPIC, it -> of.apply(it).reasons(it))
-        .addOwn("POST", "/channel/redrive", ADMIN_TOPIC, it -> of.apply(it).redrive(it));
+        .add(ChannelOperations.DEAD_REASONS, it -> of.apply(it).reasons(it))
+        .add(ChannelOperations.REDRIVE, it -> of.apply(it).redrive(it));
   }
 
   /** The dead letters that {@code id}, {@code reason} and the message filters select. */
@@ -73,7 +69,7 @@ record DeadLetterRoutes(Broker broker) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
     QueryParameters query = exchange.query();
-    int limit = (int) query.number("limit", 1, Redrive.LIMIT_MAX, REDRIVE_LIMIT_DEFAULT);
+    int limit = query.number("limit");
     DeadLetterScan scan = scan(exchange, filter(query));
     boolean isDryRun = query.isTrue("dry_run");
     return exchange

@@ -1,11 +1,11 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.MANAGE_NODE;
-
 import akka.http.javadsl.model.HttpResponse;
 import io.herald.broker.request.Cancellation.Signal;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.http.operation.NodeOperations;
+import io.herald.http.operation.Operation;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -52,20 +52,12 @@ final class DebugRoutes {
   private DebugRoutes() {}
 
   /** Adds the endpoints; nsqd and nsqlookupd use different index paths. */
-  static void addTo(RouteTable routes, String indexPath, HttpRuntime runtime) {
+  static void addTo(RouteTable routes, Operation index, HttpRuntime runtime) {
     routes
-        .addNow("GET", indexPath, MANAGE_NODE, exchange -> Responses.html(INDEX))
-        .add(
-            "GET",
-            "/debug/pprof/profile",
-            MANAGE_NODE,
-            new FlightRecording(runtime, new AtomicBoolean())::start)
-        .addNow("GET", "/debug/pprof/heap", MANAGE_NODE, DebugRoutes::heap)
-        .addNow(
-            "GET",
-            "/debug/pprof/goroutine",
-            MANAGE_NODE,
-            exchange -> Responses.plain(200, jcmd("threadPrint")));
+        .addNow(index, exchange -> Responses.html(INDEX))
+        .add(NodeOperations.PROFILE, new FlightRecording(runtime, new AtomicBoolean())::start)
+        .addNow(NodeOperations.HEAP, DebugRoutes::heap)
+        .addNow(NodeOperations.THREADS, exchange -> Responses.plain(200, jcmd("threadPrint")));
   }
 
   /** Enables JVM lock contention monitoring if the rate is positive. */

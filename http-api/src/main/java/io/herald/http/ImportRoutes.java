@@ -1,10 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.IMPORT;
-import static io.herald.http.route.Access.MONITOR_NODE;
-import static io.herald.http.route.Access.MONITOR_TOPIC;
-import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import akka.Done;
@@ -18,6 +13,7 @@ import io.herald.broker.imports.ImportService.Target;
 import io.herald.broker.imports.ReadMarkers;
 import io.herald.broker.request.Published;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.http.operation.BackupOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
@@ -28,6 +24,7 @@ import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
@@ -37,11 +34,11 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
 
   void addTo(RouteTable routes) {
     routes
-        .addOwn("GET", "/import/store", MONITOR_NODE, any -> completedFuture(imports.describe()))
-        .addOwn("GET", "/import/status", MONITOR_TOPIC, it -> imports.status(target(it)))
-        .addOwn("GET", "/import/markers", SEARCH_TOPIC, this::markers)
-        .addOwn("POST", "/import/declare", ADMIN_TOPIC, this::declare)
-        .addOwnReading("POST", "/import/messages", IMPORT, this::append);
+        .add(BackupOperations.IMPORT_STORE, any -> completedFuture(imports.describe()))
+        .add(BackupOperations.IMPORT_STATUS, it -> imports.status(target(it)))
+        .add(BackupOperations.IMPORT_MARKERS, this::markers)
+        .add(BackupOperations.IMPORT_DECLARE, this::declare)
+        .add(BackupOperations.IMPORT_MESSAGES, this::append);
   }
 
   private static Target target(Exchange exchange) {
@@ -56,13 +53,9 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
     return imports.markers(
         target(exchange).topic(),
         new ReadMarkers(
-            partition(exchange),
+            exchange.query().number("partition"),
             exchange.query().number("segment", 0, Long.MAX_VALUE, 0),
             exchange.query().number("event", 1, Long.MAX_VALUE, 1)));
-  }
-
-  private static int partition(Exchange exchange) {
-    return (int) exchange.query().number("partition", 0, MessageId.OVERFLOW_PARTITION, 0);
   }
 
   /** A client that fails over between addresses must not spread one import over two stores. */
@@ -84,7 +77,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
     if (key.isEmpty() || key.length() > KEY_CHARACTERS_MAX) {
       throw HttpError.invalid("once: must have 1 to " + KEY_CHARACTERS_MAX + " characters");
     }
-    int partition = partition(exchange);
+    int partition = exchange.query().number("partition");
     Layout layout = layout(exchange, target);
     boolean hasOrigins = exchange.query().isTrue("origins");
     if (hasOrigins && layout == Layout.PLAIN) {
@@ -108,13 +101,7 @@ record ImportRoutes(HttpRuntime runtime, ImportService imports, long maxMsgSize)
   }
 
   private static Layout layout(Exchange exchange, Target target) {
-    Layout layout =
-        switch (exchange.query().find("layout").orElse("plain")) {
-          case "plain" -> Layout.PLAIN;
-          case "full" -> Layout.FULL;
-          case "dead_letters" -> Layout.DEAD_LETTERS;
-          default -> throw HttpError.invalid("layout: must be one of plain, full, dead_letters");
-        };
+    Layout layout = Layout.valueOf(exchange.query().oneOf("layout").toUpperCase(Locale.ROOT));
     if (layout == Layout.DEAD_LETTERS && target.channel().isPresent()) {
       throw HttpError.invalid("channel: dead letters go to all channels of their topic");
     }

@@ -1,9 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.MONITOR_TOPIC;
-import static io.herald.http.route.Access.READ_TOPIC;
-import static io.herald.http.route.Access.SEARCH_NODE;
-import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.util.stream.Collectors.joining;
 
 import akka.http.javadsl.model.HttpResponse;
@@ -47,6 +43,10 @@ import io.herald.cluster.membership.ReplicaReport;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.text.JsonPath;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.MessageOperations;
+import io.herald.http.operation.MonitorOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
@@ -72,6 +72,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
@@ -88,16 +89,10 @@ import java.util.function.Predicate;
 record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndependentNodes) {
   private static final String DELETED =
       "; if it existed, it has been deleted, and whether it was processed is unknown";
-  private static final int PEEK_LIMIT_DEFAULT = 10;
-  private static final int SEARCH_LIMIT_DEFAULT = 100;
-  private static final int KEYS_LIMIT_DEFAULT = 20;
   private static final int PARTITION_MAX = MessageId.OVERFLOW_PARTITION;
   private static final int TEXT_MAX = 4096;
 
   private static final long LISTING_MILLIS = 2_000;
-
-  /** How much of each partition one search may read. */
-  private static final long SCAN_BYTES_MAX = 64 << 20;
 
   /**
    * The size of a body preview: enough to recognize a message, but small enough to return a
@@ -111,15 +106,15 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     Function<Exchange, InspectRoutes> of =
         it -> new InspectRoutes(brokers.apply(it), it.account(), hasIndependentNodes);
     routes
-        .addOwn("GET", "/topic/describe", MONITOR_TOPIC, it -> of.apply(it).describe(it))
-        .addOwn("GET", "/topic/publishers", READ_TOPIC, it -> of.apply(it).publishers(it))
-        .addOwn("GET", "/verify", SEARCH_TOPIC, it -> of.apply(it).verify(it))
-        .addOwn("GET", "/verify/replicas", SEARCH_NODE, it -> of.apply(it).verifyReplicas(it))
-        .addOwn("GET", "/message/trace", SEARCH_TOPIC, it -> of.apply(it).trace(it))
-        .addOwn("GET", "/message/search", SEARCH_TOPIC, it -> of.apply(it).search(it))
-        .addOwn("GET", "/message/read", SEARCH_TOPIC, it -> of.apply(it).read(it))
-        .addOwn("GET", "/channel/peek", SEARCH_TOPIC, it -> of.apply(it).peek(it))
-        .addOwn("GET", "/channel/keys", SEARCH_TOPIC, it -> of.apply(it).keys(it));
+        .add(TopicOperations.DESCRIBE, it -> of.apply(it).describe(it))
+        .add(TopicOperations.PUBLISHERS, it -> of.apply(it).publishers(it))
+        .add(MonitorOperations.VERIFY, it -> of.apply(it).verify(it))
+        .add(MonitorOperations.VERIFY_REPLICAS, it -> of.apply(it).verifyReplicas(it))
+        .add(MessageOperations.TRACE, it -> of.apply(it).trace(it))
+        .add(MessageOperations.SEARCH, it -> of.apply(it).search(it))
+        .add(MessageOperations.READ, it -> of.apply(it).read(it))
+        .add(MessageOperations.PEEK, it -> of.apply(it).peek(it))
+        .add(ChannelOperations.KEYS, it -> of.apply(it).keys(it));
   }
 
   /**
@@ -329,16 +324,17 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
     QueryParameters query = exchange.query();
-    Optional<PeekState> state = state(query);
-    int limit = (int) query.number("limit", 1, PeekChannel.LIMIT_MAX, PEEK_LIMIT_DEFAULT);
+    String state = query.oneOf("state");
+    int limit = query.number("limit");
     int bodyBytes = bodyBytes(query);
-    if (state.isEmpty()) {
+    if (state.equals("dead")) { // these are in another topic
       return new DeadLetterRoutes(broker).peek(exchange, limit, bodyBytes);
     }
     if (query.find("id").isPresent() || query.find("reason").isPresent()) {
       throw HttpError.invalid("id, reason: allowed only with state=dead");
     }
-    PeekChannel peek = PeekChannel.all(channel, state.get(), limit, bodyBytes, skip(query));
+    PeekState listed = PeekState.valueOf(state.toUpperCase(Locale.ROOT));
+    PeekChannel peek = PeekChannel.all(channel, listed, limit, bodyBytes, skip(query));
     MessageFilter filter = filter(query);
     FilteredPeek filtered =
         new FilteredPeek(
@@ -432,27 +428,10 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
         : Comparator.comparingLong(entry -> entry.message().timestampNanos());
   }
 
-  /** The state to show; empty = dead letters, which are in another topic. */
-  private static Optional<PeekState> state(QueryParameters query) {
-    return switch (query.find("state").orElse("ready")) {
-      case "ready" -> Optional.of(PeekState.READY);
-      case "inflight" -> Optional.of(PeekState.INFLIGHT);
-      case "deferred" -> Optional.of(PeekState.DEFERRED);
-      case "waiting_for_key" -> Optional.of(PeekState.WAITING_FOR_KEY);
-      case "blocked" -> Optional.of(PeekState.BLOCKED);
-      case "dead" -> Optional.empty();
-      case "gave_up" -> Optional.of(PeekState.GAVE_UP);
-      default ->
-          throw HttpError.invalid(
-              "state: must be one of ready, inflight, deferred,"
-                  + " waiting_for_key, blocked, dead, gave_up");
-    };
-  }
-
   private CompletionStage<ChannelKeys> keys(Exchange exchange) {
     TopicName topic = exchange.topic();
     ChannelName channel = exchange.channel();
-    int limit = (int) exchange.query().number("limit", 1, ListKeys.LIMIT_MAX, KEYS_LIMIT_DEFAULT);
+    int limit = exchange.query().number("limit");
     return collect(topic, new ListKeys(PartitionRequest.ALL, channel, limit), KeysListed.class)
         .thenApply(
             answers ->
@@ -518,7 +497,7 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
 
   /** Messages in their stored format, for bulk readers. */
   private CompletionStage<HttpResponse> read(Exchange exchange) {
-    int partition = (int) exchange.query().number("partition", 0, PARTITION_MAX, 0);
+    int partition = exchange.query().number("partition");
     boolean withKeys = exchange.query().flag("keys", false);
     return ask(exchange.topic(), new ReadHistory(partition, from(exchange.query()), withKeys))
         .thenApply(answers -> answers.as(HistoryPart.class).get(partition))
@@ -540,22 +519,14 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
   private SearchMessages search(QueryParameters query) {
     long toNanos = SeekParameter.rangeEndNanos(query);
     return new SearchMessages(
-        (int) query.number("partition", 0, PARTITION_MAX, PartitionRequest.ALL),
+        query.number("partition", PartitionRequest.ALL),
         from(query).notAfter(toNanos),
         toNanos,
         filter(query),
-        (int) query.number("limit", 1, SearchMessages.LIMIT_MAX, SEARCH_LIMIT_DEFAULT),
-        query.number("scan", 1, SCAN_BYTES_MAX, SCAN_BYTES_MAX),
+        query.number("limit"),
+        query.number("scan"),
         bodyBytes(query),
-        isNewestFirst(query));
-  }
-
-  private static boolean isNewestFirst(QueryParameters query) {
-    return switch (query.find("order").orElse("oldest")) {
-      case "oldest" -> false;
-      case "newest" -> true;
-      default -> throw HttpError.invalid("order: must be one of oldest, newest");
-    };
+        query.oneOf("order").equals("newest"));
   }
 
   /** The filter of a search, peek, count or redrive. */
@@ -594,11 +565,10 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
 
   /** How many bytes of each body to return, from the {@code body} parameter. */
   private static int bodyBytes(QueryParameters query) {
-    return switch (query.find("body").orElse("preview")) {
+    return switch (query.oneOf("body")) {
       case "preview" -> PREVIEW_BYTES;
       case "full" -> Integer.MAX_VALUE;
-      case "none" -> 0;
-      default -> throw HttpError.invalid("body: must be one of preview, full, none");
+      default -> 0;
     };
   }
 }

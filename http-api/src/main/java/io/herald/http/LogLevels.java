@@ -5,8 +5,8 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import io.herald.config.LogLevel;
+import io.herald.http.operation.NodeOperations;
 import io.herald.http.response.HttpError;
-import io.herald.http.route.Access;
 import io.herald.http.route.AuditLog;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.HttpGate;
@@ -71,11 +71,9 @@ public final class LogLevels {
   public static HttpSite site(HttpRuntime runtime, HttpGate gate) {
     int longestWord = 100;
     return new RouteTable(runtime, gate)
-        .addNow("GET", "/config/log_level", Access.MONITOR_NODE, LogLevels::show)
-        .addReading(
-            "PUT",
-            "/config/log_level",
-            Access.MANAGE_NODE,
+        .addNow(NodeOperations.LOG_LEVEL, LogLevels::show)
+        .add(
+            NodeOperations.SET_LOG_LEVEL,
             exchange ->
                 ConfigRoutes.value(exchange, longestWord).thenApply(word -> set(exchange, word)));
   }

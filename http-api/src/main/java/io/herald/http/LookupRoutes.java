@@ -1,14 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.FIND_CHANNELS;
-import static io.herald.http.route.Access.FIND_TOPIC;
-import static io.herald.http.route.Access.KNOWN;
-import static io.herald.http.route.Access.MANAGE_NODE;
-import static io.herald.http.route.Access.MANAGE_TOPIC;
-import static io.herald.http.route.Access.MONITOR_ANY;
-import static io.herald.http.route.Access.MONITOR_NODE;
-
 import akka.Done;
 import akka.http.javadsl.model.HttpEntities;
 import akka.http.javadsl.model.HttpHeader;
@@ -20,6 +11,9 @@ import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
 import io.herald.cluster.node.NodeActors;
 import io.herald.config.HeraldVersion;
+import io.herald.http.operation.LookupOperations;
+import io.herald.http.operation.NodeOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -55,22 +49,22 @@ public final class LookupRoutes extends RouteTable {
     super(runtime, gate);
     this.lookup = lookup;
     describedBy(ApiDescription.LOOKUP);
-    addNow("GET", "/info", MONITOR_ANY, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
-    addNow("GET", "/topics", KNOWN, this::topics);
-    addNow("GET", "/channels", FIND_CHANNELS, this::channels);
-    add("GET", "/lookup", FIND_TOPIC, this::find);
-    addNow("GET", "/nodes", KNOWN, this::nodes);
-    addNow("GET", "/listlookup", KNOWN, LookupRoutes::lookupds);
-    addNow("GET", "/debug", MONITOR_NODE, any -> debug());
-    add("POST", "/topic/create", MANAGE_TOPIC, this::createTopic);
-    add("POST", "/topic/delete", MANAGE_TOPIC, this::deleteTopic);
-    add("POST", "/topic/tombstone", MANAGE_TOPIC, this::tombstone);
-    add("POST", "/channel/create", MANAGE_TOPIC, this::createChannel);
-    add("POST", "/channel/delete", MANAGE_TOPIC, this::deleteChannel);
-    addNow("POST", "/loglevel/set", MANAGE_NODE, LogLevels::setYouzan);
+    addNow(LookupOperations.INFO, any -> Map.of("version", HeraldVersion.NSQ_VERSION));
+    addNow(LookupOperations.TOPICS, this::topics);
+    addNow(LookupOperations.CHANNELS, this::channels);
+    add(LookupOperations.LOOKUP, this::find);
+    addNow(LookupOperations.NODES, this::nodes);
+    addNow(LookupOperations.LOOKUPS, LookupRoutes::lookupds);
+    addNow(LookupOperations.REGISTRY, any -> debug());
+    add(LookupOperations.CREATE_TOPIC, this::createTopic);
+    add(LookupOperations.DELETE_TOPIC, this::deleteTopic);
+    add(LookupOperations.TOMBSTONE, this::tombstone);
+    add(LookupOperations.CREATE_CHANNEL, this::createChannel);
+    add(LookupOperations.DELETE_CHANNEL, this::deleteChannel);
+    addNow(NodeOperations.SET_YOUZAN_LOG_LEVEL, LogLevels::setYouzan);
     ClusterRoutes.addProbesTo(this, node, runtime, NodeActors.of(runtime.system())::lastProblem);
     ClusterRoutes.addTo(this, node);
-    DebugRoutes.addTo(this, "/debug/pprof", runtime);
+    DebugRoutes.addTo(this, LookupOperations.DIAGNOSTICS, runtime);
   }
 
   /**
@@ -80,7 +74,7 @@ public final class LookupRoutes extends RouteTable {
    */
   public LookupRoutes withTopics(HttpSite nsqd) {
     broker = Optional.of(nsqd);
-    addOwnReading("POST", "/topic/apply", ADMIN_TOPIC, exchange -> nsqd.handle(exchange.request()));
+    add(TopicOperations.APPLY, exchange -> nsqd.handle(exchange.request()));
     return this;
   }
 

@@ -1,16 +1,5 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_NODE;
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.MANAGE_NODE;
-import static io.herald.http.route.Access.MANAGE_TOPIC;
-import static io.herald.http.route.Access.MONITOR_ANY;
-import static io.herald.http.route.Access.MONITOR_NODE;
-import static io.herald.http.route.Access.MONITOR_OWN_TOPICS;
-import static io.herald.http.route.Access.MONITOR_TOPIC;
-import static io.herald.http.route.Access.PUBLISH;
-import static io.herald.http.route.Access.READ_NODE;
-
 import akka.Done;
 import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
@@ -39,10 +28,15 @@ import io.herald.config.StoreSettings;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.Diagnosis;
 import io.herald.http.metrics.NodeMetrics;
+import io.herald.http.operation.BackupOperations;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.MonitorOperations;
+import io.herald.http.operation.NodeOperations;
+import io.herald.http.operation.PublishOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
-import io.herald.http.route.Access;
 import io.herald.http.route.ApiDescription;
 import io.herald.http.route.CallerBroker;
 import io.herald.http.route.Exchange;
@@ -75,7 +69,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 
 /** The nsqd HTTP endpoints (port 4151). */
 public final class NsqdRoutes implements HttpSite {
@@ -185,7 +178,7 @@ public final class NsqdRoutes implements HttpSite {
     ConfigureRoutes.addTo(routes, brokers, store, hasIndependentNodes, schedules);
     InspectRoutes.addTo(routes, brokers, hasIndependentNodes);
     ClusterRoutes.addProbesTo(routes, status, runtime, broker::unhealthyReason);
-    DebugRoutes.addTo(routes, "/debug/pprof/", runtime);
+    DebugRoutes.addTo(routes, NodeOperations.DIAGNOSTICS, runtime);
     return routes;
   }
 
@@ -193,35 +186,35 @@ public final class NsqdRoutes implements HttpSite {
     NodeMetrics ofNode = new NodeMetrics(broker, status::cluster);
     var metrics = new MetricsRoute(broker, ofNode, loaded.settings().http().metricsDetail());
     routes
-        .addNow("GET", "/info", MONITOR_ANY, exchange -> info())
-        .add("GET", "/stats", MONITOR_OWN_TOPICS, this::stats)
-        .addOwn("GET", "/diagnosis", MONITOR_OWN_TOPICS, this::diagnose)
-        .addOwn("GET", "/stats/history", MONITOR_TOPIC, this::statsHistory)
-        .addOwn("GET", "/metrics", MONITOR_TOPIC, metrics::metrics);
+        .addNow(NodeOperations.INFO, exchange -> info())
+        .add(MonitorOperations.STATS, this::stats)
+        .add(MonitorOperations.DIAGNOSIS, this::diagnose)
+        .add(MonitorOperations.HISTORY, this::statsHistory)
+        .add(MonitorOperations.METRICS, metrics::metrics);
   }
 
   private void addPublishingTo(RouteTable routes) {
     PublishRoutes publish = new PublishRoutes(runtime, broker, settings);
     routes
-        .addReading("POST", "/pub", PUBLISH, publish::pub)
-        .addReading("POST", "/pub_ext", PUBLISH, publish::pub)
-        .addReading("POST", "/mpub", PUBLISH, publish::mpub)
-        .addOwn("POST", "/message/cancel", PUBLISH, publish::cancel)
-        .addReading("POST", "/v1/logs", PUBLISH, new OtlpRoute(runtime, broker, settings)::logs);
+        .add(PublishOperations.PUB, publish::pub)
+        .add(PublishOperations.PUB_EXT, publish::pub)
+        .add(PublishOperations.MPUB, publish::mpub)
+        .add(PublishOperations.CANCEL, publish::cancel)
+        .add(PublishOperations.LOGS, new OtlpRoute(runtime, broker, settings)::logs);
   }
 
   private void addTopicChangesTo(RouteTable routes) {
     routes
-        .add("POST", "/topic/create", MANAGE_TOPIC, this::createTopic)
-        .add("POST", "/topic/partition/expand", ADMIN_TOPIC, this::expandTopic)
-        .add("POST", "/topic/delete", MANAGE_TOPIC, onTopic(this::deleteTopic))
-        .add("POST", "/topic/empty", MANAGE_TOPIC, this::emptyTopic)
-        .add("POST", "/topic/pause", MANAGE_TOPIC, pauseTopic(true))
-        .add("POST", "/topic/unpause", MANAGE_TOPIC, pauseTopic(false))
-        .add("POST", "/channel/delete", MANAGE_TOPIC, this::deleteChannel)
-        .add("POST", "/channel/empty", MANAGE_TOPIC, onChannel(EmptyChannel::new))
-        .add("POST", "/channel/pause", MANAGE_TOPIC, pauseChannel(true))
-        .add("POST", "/channel/unpause", MANAGE_TOPIC, pauseChannel(false));
+        .add(TopicOperations.CREATE, this::createTopic)
+        .add(TopicOperations.EXPAND, this::expandTopic)
+        .add(TopicOperations.DELETE, onTopic(this::deleteTopic))
+        .add(TopicOperations.EMPTY, this::emptyTopic)
+        .add(TopicOperations.PAUSE, pauseTopic(true))
+        .add(TopicOperations.UNPAUSE, pauseTopic(false))
+        .add(ChannelOperations.DELETE, this::deleteChannel)
+        .add(ChannelOperations.EMPTY, onChannel(EmptyChannel::new))
+        .add(ChannelOperations.PAUSE, pauseChannel(true))
+        .add(ChannelOperations.UNPAUSE, pauseChannel(false));
   }
 
   private CompletionStage<Done> emptyTopic(Exchange exchange) {
@@ -237,16 +230,18 @@ public final class NsqdRoutes implements HttpSite {
 
   private void addNodeAdminTo(RouteTable routes, NodeStatus status, ConfigRoutes config) {
     routes
-        .addOwn("GET", "/audit", READ_NODE, NsqdRoutes::audit)
-        .addOwn("GET", "/backup", ADMIN_NODE, exchange -> backup(exchange, status))
-        .addOwnReading("POST", "/backup", Access.BACKUP, exchange -> follow(exchange, status))
-        .addOwn("POST", "/backup/stored", Access.BACKUP, exchange -> backupStored(exchange, status))
-        .addOwn("DELETE", "/backup/stored", ADMIN_NODE, any -> status.forgetBackups())
-        .add("GET", "/config/:", MONITOR_NODE, config::config)
-        .addReading("PUT", "/config/:", MANAGE_NODE, config::config)
-        .addNow("POST", "/loglevel/set", MANAGE_NODE, LogLevels::setYouzan)
-        .addNow("PUT", "/debug/setblockrate", MANAGE_NODE, DebugRoutes::setBlockRate)
-        .addNow("POST", "/debug/freememory", MANAGE_NODE, DebugRoutes::freeMemory);
+        .addNow(
+            MonitorOperations.AUDIT,
+            it -> RecentAudit.of(runtime.system()).newest(it.query().number("limit")))
+        .add(BackupOperations.DOWNLOAD, exchange -> backup(exchange, status))
+        .add(BackupOperations.CONTINUE, exchange -> follow(exchange, status))
+        .add(BackupOperations.RECORD, exchange -> backupStored(exchange, status))
+        .add(BackupOperations.FORGET, any -> status.forgetBackups())
+        .add(NodeOperations.OPTION, config::config)
+        .add(NodeOperations.SET_OPTION, config::config)
+        .addNow(NodeOperations.SET_YOUZAN_LOG_LEVEL, LogLevels::setYouzan)
+        .addNow(NodeOperations.BLOCK_RATE, DebugRoutes::setBlockRate)
+        .addNow(NodeOperations.FREE_MEMORY, DebugRoutes::freeMemory);
   }
 
   /** Whether publishers may also use other nodes, even if no topic is on them yet. */
@@ -283,13 +278,6 @@ public final class NsqdRoutes implements HttpSite {
     int partitions = exchange.path().equals("/stats") ? 1 : topic.partitionCount();
     long asked = partitions * (1L + topic.channels().size());
     return asked > ASKED_UNCHARGED_MAX ? asked * ASK_BYTES : 0;
-  }
-
-  private static CompletionStage<RecentAudit.Content> audit(Exchange exchange) {
-    int max = RecentAudit.CHANGES_MAX;
-    int limit = (int) exchange.query().number("limit", 1, max, max);
-    return CompletableFuture.completedFuture(
-        RecentAudit.of(exchange.runtime().system()).newest(limit));
   }
 
   private CompletionStage<HttpResponse> backup(Exchange exchange, NodeStatus status) {
@@ -436,17 +424,10 @@ public final class NsqdRoutes implements HttpSite {
     if (query.find("channel").isPresent() && topics.size() != 1) {
       throw HttpError.invalid("channel: must be given with exactly one topic");
     }
-    int points = (int) query.number("points", 1, Integer.MAX_VALUE, MetricsHistory.POINTS_MAX);
-    MetricsHistory.Span span = span(query.find("span").orElse("hour"));
+    int points = query.number("points");
+    var span = MetricsHistory.Span.valueOf(query.either("span").toUpperCase(Locale.ROOT));
     return CompletableFuture.supplyAsync(
         () -> past(span, topics, points, query), exchange.account());
-  }
-
-  private static MetricsHistory.Span span(String name) {
-    return Stream.of(MetricsHistory.Span.values())
-        .filter(span -> span.name().toLowerCase(Locale.ROOT).equals(name))
-        .findFirst()
-        .orElseThrow(() -> HttpError.invalid("span: must be hour, day or weeks"));
   }
 
   /** The metrics history of this node, or one that another node has sent to it. */

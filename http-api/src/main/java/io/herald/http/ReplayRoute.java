@@ -1,19 +1,17 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-
 import io.herald.broker.Broker;
 import io.herald.broker.redrive.Replay;
 import io.herald.broker.redrive.Replay.Page;
 import io.herald.broker.redrive.Replay.Progress;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.http.operation.ChannelOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Replayed;
 import io.herald.http.route.Exchange;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.route.RouteTable;
 import io.herald.protocol.message.DedupKey;
-import io.herald.protocol.message.MessageId;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
@@ -22,7 +20,6 @@ import java.util.stream.Stream;
 
 /** /channel/replay, which republishes a range of messages for one channel. */
 final class ReplayRoute {
-  private static final int LIMIT_DEFAULT = 1000;
 
   /** Heap for one round: up to a 1 MiB message that is read, sent to this node and republished. */
   private static final long ROUND_BYTES = 8 << 20;
@@ -30,7 +27,7 @@ final class ReplayRoute {
   private ReplayRoute() {}
 
   static void addTo(RouteTable routes, Function<Exchange, Broker> brokers) {
-    routes.addOwn("POST", "/channel/replay", ADMIN_TOPIC, it -> replay(brokers.apply(it), it));
+    routes.add(ChannelOperations.REPLAY, it -> replay(brokers.apply(it), it));
   }
 
   private static CompletionStage<Replayed> replay(Broker broker, Exchange exchange) {
@@ -48,11 +45,11 @@ final class ReplayRoute {
     if (!DedupKey.isValid(once)) {
       throw HttpError.invalid("once: must be " + DedupKey.RULE);
     }
-    int limit = (int) query.number("limit", 1, Replay.LIMIT_MAX, LIMIT_DEFAULT);
+    int limit = query.number("limit");
     return new Replay.Request(
         exchange.topic(),
         exchange.channel(),
-        (int) query.number("partition", 0, MessageId.OVERFLOW_PARTITION, PartitionRequest.ALL),
+        query.number("partition", PartitionRequest.ALL),
         SeekParameter.parse("from", query.find("from").orElse("")),
         SeekParameter.rangeEndNanos(query),
         InspectRoutes.filter(query),

@@ -1,13 +1,12 @@
 package io.herald.http;
 
-import static io.herald.http.route.Access.ADMIN_TOPIC;
-import static io.herald.http.route.Access.SEARCH_TOPIC;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.herald.broker.Broker;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.schedule.ScheduleSpec;
 import io.herald.broker.schedule.admin.Schedules;
+import io.herald.http.operation.ScheduleOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.ScheduleList;
 import io.herald.http.response.ScheduleList.Handled;
@@ -35,10 +34,10 @@ record ScheduleRoutes(
 
   void addTo(RouteTable routes) {
     routes
-        .addOwn("GET", "/topic/schedule", SEARCH_TOPIC, this::list)
-        .addOwnReading("POST", "/topic/schedule", ADMIN_TOPIC, this::set)
-        .addOwn("POST", "/topic/schedule/delete", ADMIN_TOPIC, this::delete)
-        .addOwn("POST", "/topic/schedule/run", ADMIN_TOPIC, this::run);
+        .add(ScheduleOperations.LIST, this::list)
+        .add(ScheduleOperations.SET, this::set)
+        .add(ScheduleOperations.DELETE, this::delete)
+        .add(ScheduleOperations.RUN, this::run);
   }
 
   private Schedules schedules(Exchange exchange) {

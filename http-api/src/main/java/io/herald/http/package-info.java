@@ -15,12 +15,12 @@
  * memory in {@link io.herald.cluster.runtime.ClientMemory}, splits the body into messages as it
  * arrives, and passes them to {@link io.herald.broker.Broker#publish}.
  *
- * <p>Callers are checked first, even before the path: each route declares its {@link
- * io.herald.http.route.Access}, and {@link io.herald.http.route.HttpGate} compares it with the
+ * <p>Callers are checked first, even before the path: each operation declares its {@link
+ * io.herald.http.operation.Access}, and {@link io.herald.http.route.HttpGate} compares it with the
  * caller's roles and topics. With {@code --auth=none} every caller has access. Every use of an
  * administrative route is written to the {@link io.herald.http.route.AuditLog}.
  *
- * <p>Query parameters are checked next, against the {@link io.herald.http.route.ApiDescription},
+ * <p>Query parameters are checked next, against the {@link io.herald.http.operation.Operation},
  * which is also served as OpenAPI.
  *
  * <p>Sockets have dedicated event loops ({@link io.herald.http.server.HttpServer}), which also run

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.config.LogLevel;
 import io.herald.http.HttpProbe.Reply;
-import io.herald.http.route.Access;
+import io.herald.http.operation.Access;
 import io.herald.http.route.RouteTable;
 import io.herald.lookup.registry.ProducerInfo;
 import io.herald.lookup.registry.Registration;

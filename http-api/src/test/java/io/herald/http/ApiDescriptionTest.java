@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.http.HttpProbe.Reply;
+import io.herald.http.operation.Access;
 import io.herald.http.response.HeraldJson;
-import io.herald.http.route.Access;
 import io.herald.http.route.ApiDescription;
 import io.herald.http.route.RouteTable;
 import java.io.IOException;
@@ -66,7 +66,7 @@ class ApiDescriptionTest {
           .removeIf(
               it -> !routed.containsKey(it) && nsqlookupd.routes.accessByRoute().containsKey(it));
     }
-    assertThat(described).as("http-api.yaml").containsExactlyInAnyOrderEntriesOf(routed);
+    assertThat(described).as("the declared operations").containsExactlyInAnyOrderEntriesOf(routed);
     assertThat(ids).doesNotHaveDuplicates();
   }
 

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import akka.http.javadsl.model.HttpRequest;
 import io.herald.broker.auth.Caller;
+import io.herald.http.operation.MessageOperations;
 import io.herald.http.response.Responses;
-import io.herald.http.route.Access;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import java.util.List;
@@ -23,9 +23,7 @@ class QueryMemoryTest {
     RouteTable routes =
         new RouteTable(node.runtime, node.gate)
             .addNow(
-                "GET",
-                "/peek",
-                Access.SEARCH_TOPIC,
+                MessageOperations.PEEK,
                 exchange -> {
                   reservedMebibytes.add(node.runtime.memory().bytes() >> 20);
                   return Responses.binary(
@@ -33,7 +31,7 @@ class QueryMemoryTest {
                 });
     for (String body : List.of("full", "preview", "full")) {
       HttpRequest local =
-          HttpRequest.GET("/peek?topic=t&body=" + body)
+          HttpRequest.GET("/channel/peek?topic=t&body=" + body)
               .addAttribute(HttpGate.ON_BEHALF, Caller.ANONYMOUS);
       routes.handle(local).toCompletableFuture().join();
     }

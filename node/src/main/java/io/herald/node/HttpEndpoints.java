@@ -22,6 +22,7 @@ import io.herald.http.ProbeRoutes;
 import io.herald.http.cluster.AllNodes;
 import io.herald.http.cluster.Forwarding;
 import io.herald.http.cluster.Nodes;
+import io.herald.http.operation.Operations;
 import io.herald.http.route.HttpGate;
 import io.herald.http.route.RouteTable;
 import io.herald.http.server.FastPath;
@@ -41,7 +42,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -53,7 +53,6 @@ import org.slf4j.LoggerFactory;
  */
 final class HttpEndpoints {
   private static final Logger LOG = LoggerFactory.getLogger(HttpEndpoints.class);
-  private static final Set<String> OF_LOOKUP = Set.of("/lookup", "/nodes", "/topics", "/cluster");
   private static final Duration LAST_REQUESTS = Duration.ofMillis(500);
 
   private final Settings settings;
@@ -196,8 +195,7 @@ final class HttpEndpoints {
     return new HttpSite() {
       @Override
       public CompletionStage<HttpResponse> handle(HttpRequest request) {
-        String path = request.getUri().getPathString();
-        return OF_LOOKUP.contains(path) || path.startsWith("/cluster/")
+        return Operations.isRelayed(request.getUri().getPathString())
             ? nsqlookupd.handle(request)
             : nsqd.handle(request);
       }

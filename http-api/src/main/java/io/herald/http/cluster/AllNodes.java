@@ -14,6 +14,9 @@ import io.herald.config.Settings;
 import io.herald.http.cluster.Changes.Outcome;
 import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Nodes.Problem;
+import io.herald.http.operation.MonitorOperations;
+import io.herald.http.operation.Operations;
+import io.herald.http.operation.Reach;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.route.Exchange;
@@ -46,14 +49,6 @@ public record AllNodes(
     HttpRuntime runtime, HttpGate gate, Nodes nodes, ClusterState state, Changes changes) {
   private static final String FOR_ALL = "cluster";
   private static final String ONE = "node";
-  private static final String STATS = "stats";
-  private static final String REPLICAS = "verify/replicas";
-  private static final String PUBLISHERS = "topic/publishers";
-  private static final String AUDIT = "audit";
-  private static final String CONNECTIONS = "connections";
-
-  /** The lists to which every node contributes its own clients or requests. */
-  private static final Set<String> OF_EVERY_NODE = Set.of(PUBLISHERS, AUDIT, CONNECTIONS);
 
   /** The maximum body of a change. Parsed JSON can be fifty times as large as its text. */
   public static final long BODY_BYTES_MAX = 64L << 10;
@@ -123,7 +118,7 @@ public record AllNodes(
 
   private static boolean isDiagnosisOfAll(HttpRequest request) {
     try {
-      return request.getUri().getPathString().equals("/diagnosis")
+      return request.getUri().getPathString().equals(MonitorOperations.DIAGNOSIS.path)
           && !QueryParameters.parse(request.getUri().rawQueryString().orElse(""))
               .isTrue(LeaderStats.LOCAL);
     } catch (HttpError malformed) {
@@ -263,51 +258,60 @@ public record AllNodes(
   /** Queries the nodes; fails if none responds. */
   private CompletionStage<HttpResponse> ask(Sender caller, byte[] body) {
     String method = caller.request().method().value();
-    String path = caller.request().getUri().getPathString().substring(1);
+    String path = caller.request().getUri().getPathString();
+    if (path.contains("pub")) {
+      requireForwardable(caller);
+    }
+    Optional<String> one = caller.query().find(ONE);
+    String rest = Changes.without(Changes.without(caller.rawQuery(), FOR_ALL), ONE);
+    HttpRequest request = caller.request().withUri(Uri.create(path + "?" + rest));
+    Sender user = new Sender(request, caller.caller());
+    Reach reach = Operations.find(method, path).map(it -> it.reach).orElse(Reach.NONE);
+    CompletionStage<Outcome> outcome;
+    if (one.isPresent()) {
+      outcome = ask(List.of(nodes.named(one.get())), user, method, path, body);
+    } else if (method.equals("GET")) {
+      List<Node> asked = reached(reach, user.query().find("topic"));
+      outcome =
+          ask(asked, user, method, path, new byte[0])
+              .thenApply(it -> path.equals(LeaderStats.PATH) ? withJoined(it, asked) : it);
+    } else {
+      outcome = changes.make(user, method, path, body);
+    }
+    // Every node contributes its own clients or requests to these, even with a shared store.
+    boolean needsAll =
+        one.isEmpty()
+            && method.equals("GET")
+            && Set.of(Reach.RECEIVERS, Reach.MEMBERS, Reach.CLIENTS).contains(reach);
+    return outcome.thenApplyAsync(done -> answer(done, needsAll), nodes.account(user));
+  }
+
+  /** Rejects a publish that would lose its headers. */
+  private static void requireForwardable(Sender caller) {
     for (HttpHeader header : caller.request().getHeaders()) {
-      boolean isOfMessage =
-          header.is("idempotency-key")
-              || header.lowercaseName().startsWith(FastPath.HEADER_PREFIX)
-              || header.lowercaseName().startsWith("herald-");
-      if (isOfMessage && path.contains("pub")) {
+      String name = header.lowercaseName();
+      if (name.equals("idempotency-key")
+          || name.startsWith(FastPath.HEADER_PREFIX)
+          || name.startsWith("herald-")) {
         throw HttpError.invalid(
             header.name() + ": not forwarded with cluster=true; use key=, once= or header.NAME=");
       }
     }
-    if (path.contains("pub")
-        && (EventHeaders.contentType(caller.request()).isPresent()
-            || caller.query().isTrue(PublishParameters.SKIP_OVERSIZED))) {
+    if (EventHeaders.contentType(caller.request()).isPresent()
+        || caller.query().isTrue(PublishParameters.SKIP_OVERSIZED)) {
       throw HttpError.invalid("cluster: not supported with CloudEvents or skip_oversized; omit it");
     }
-    Optional<String> one = caller.query().find(ONE);
-    String rest = Changes.without(Changes.without(caller.rawQuery(), FOR_ALL), ONE);
-    HttpRequest request = caller.request().withUri(Uri.create("/" + path + "?" + rest));
-    Sender user = new Sender(request, caller.caller());
-    QueryParameters query = QueryParameters.parse(rest);
-    CompletionStage<Outcome> outcome;
-    if (one.isPresent()) {
-      outcome = ask(List.of(nodes.named(one.get())), user, method, path, body);
-    } else if (method.equals("GET") && path.equals(STATS)) {
-      List<Node> asked = nodes.all();
-      outcome = ask(asked, user, method, path, new byte[0]).thenApply(it -> withJoined(it, asked));
-    } else if (method.equals("GET")) {
-      outcome = ask(concerned(path, query), user, method, path, new byte[0]);
-    } else {
-      outcome = changes.make(user, method, path, query, body);
-    }
-    boolean needsAll = one.isEmpty() && OF_EVERY_NODE.contains(path);
-    return outcome.thenApplyAsync(done -> answer(done, needsAll), nodes.account(user));
   }
 
   private CompletionStage<Outcome> ask(
       List<Node> of, Sender user, String method, String path, byte[] body) {
-    String target = "/" + path + "?" + user.rawQuery();
+    String target = path + "?" + user.rawQuery();
     return nodes
         .gather(
             user,
             of,
             node ->
-                node.isHerald() || path.equals(STATS)
+                node.isHerald() || path.equals(LeaderStats.PATH)
                     ? nodes.ask(node, user, method, target, body, Timeouts.CLIENT_REQUEST)
                     : CompletableFuture.failedStage(onlyStatistics()))
         .thenApply(Changes::outcome);
@@ -328,30 +332,17 @@ public record AllNodes(
     return new Outcome(outcome.answers(), problems);
   }
 
-  /**
-   * The nodes that must receive a request. Replicas, connections and settings are per node; any
-   * node that hosts the topic can serve everything else.
-   */
-  private List<Node> concerned(String path, QueryParameters query) {
-    if (path.equals(REPLICAS) || path.equals(CONNECTIONS) || path.startsWith(Changes.CONFIG)) {
+  /** The nodes that get a query. */
+  private List<Node> reached(Reach reach, Optional<String> topic) {
+    if (reach == Reach.EVERY_NODE || reach == Reach.CLIENTS) {
       return nodes.all();
-    }
-    if (path.equals(AUDIT)) {
+    } else if (reach == Reach.MEMBERS) {
       return nodes.heralds();
+    } else if (topic.isEmpty()) {
+      return nodes.heralds().stream().filter(it -> it.isSelf() || nodes.haveOwnTopics()).toList();
     }
-    return query
-        .find("topic")
-        .map(path.equals(PUBLISHERS) ? this::receivers : nodes::of)
-        .orElseGet(
-            () ->
-                nodes.all().stream()
-                    .filter(node -> node.isSelf() || (node.isHerald() && nodes.haveOwnTopics()))
-                    .toList());
-  }
-
-  private List<Node> receivers(String topic) {
-    List<Node> heralds = nodes.receivers(topic);
-    return heralds.isEmpty() ? nodes.of(topic) : heralds; // nsqds respond with the reason
+    List<Node> receivers = reach == Reach.RECEIVERS ? nodes.receivers(topic.get()) : List.of();
+    return receivers.isEmpty() ? nodes.of(topic.get()) : receivers; // nsqds respond with the reason
   }
 
   private HttpResponse answer(Outcome outcome, boolean needsAll) {

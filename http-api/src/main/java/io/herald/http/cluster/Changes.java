@@ -11,6 +11,11 @@ import io.herald.http.cluster.Nodes.Gathered;
 import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.cluster.Nodes.Reply;
+import io.herald.http.operation.ClusterOperations;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Operations;
+import io.herald.http.operation.Reach;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import java.net.URLEncoder;
@@ -19,66 +24,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Applies changes for a user by calling the endpoints of all affected nodes on the user's behalf.
- */
+/** Applies changes for a user, on the nodes that the {@link Reach} of their operations names. */
 public record Changes(Nodes nodes, CounterPoller watch) {
-  /** The path prefix of node settings, which are changed on all nodes unless one is specified. */
-  static final String CONFIG = "config/";
-
-  /** Topic changes, which every node that has the topic must apply. */
-  private static final Set<String> OF_TOPIC =
-      Set.of(
-          "topic/empty",
-          "topic/skip-lost",
-          "topic/partition/expand",
-          "topic/pause",
-          "topic/schedule/delete",
-          "topic/schedule/run",
-          "topic/unpause",
-          "channel/cancel",
-          "channel/empty",
-          "channel/pause",
-          "channel/redrive",
-          "channel/replay",
-          "channel/unblock",
-          "channel/unpause",
-          "message/cancel",
-          "message/trace/enable",
-          "message/trace/disable");
-
-  /** Topic changes that need a confirmation if a new setting would discard messages. */
-  private static final Set<String> OF_SETTINGS =
-      Set.of("topic/apply", "topic/config", "channel/config");
-
-  /**
-   * Changes that {@code node} may limit to one node, because IDs, offsets and schedules belong to a
-   * single independent node.
-   */
-  private static final Set<String> BY_NODE =
-      Set.of(
-          "channel/redrive",
-          "channel/replay",
-          "channel/seek",
-          "channel/unblock",
-          "topic/schedule",
-          "topic/schedule/delete",
-          "topic/schedule/run");
-
-  /** Changes that a single node applies, preferably this one. */
-  private static final Set<String> ON_ONE = Set.of("pub", "topic/create", "topic/schedule");
-
-  /** Cluster or registry changes, which any node can apply for all. */
-  private static final Set<String> OF_CLUSTER =
-      Set.of("cluster/remove", "cluster/removal/cancel", "cluster/recover", "topic/tombstone");
-
   private static final int NOT_FOUND = 404;
 
   /**
@@ -95,149 +48,146 @@ public record Changes(Nodes nodes, CounterPoller watch) {
     }
   }
 
-  /**
-   * Applies a change.
-   *
-   * @param path the endpoint path, without the leading slash
-   */
-  public CompletionStage<Outcome> make(
-      Sender user, String method, String path, QueryParameters query, byte[] body) {
-    CompletionStage<Outcome> change =
-        path.equals("connection/close") && method.equals("POST")
-            ? close(user, query)
-            : ask(user, method, path, query, body);
-    return change.whenComplete((outcome, failure) -> watch.expire());
+  /** A request that is the same for all nodes. */
+  private record Call(Sender user, String method, String path, String raw, byte[] body) {
+    QueryParameters query() {
+      return QueryParameters.parse(raw);
+    }
+
+    String target() {
+      return path + "?" + raw;
+    }
+
+    Call without(String name) {
+      return new Call(user, method, path, Changes.without(raw, name), body);
+    }
+
+    Call with(String name, String value) {
+      return new Call(user, method, path, without(name).raw + "&" + name + "=" + value, body);
+    }
   }
 
-  /** Closes a connection on the specified node, or on whichever node has it. */
-  private CompletionStage<Outcome> close(Sender user, QueryParameters query) {
-    String target = "/connection/close?" + without(user.rawQuery(), "node");
-    Optional<Node> named = query.find("node").map(nodes::named);
+  /** Applies a change, with the parameters of the user's request. */
+  public CompletionStage<Outcome> make(Sender user, String method, String path, byte[] body) {
+    Call call = new Call(user, method, path, user.rawQuery(), body);
+    Optional<Operation> operation = Operations.find(method, path);
+    CompletionStage<Gathered<Reply>> change =
+        switch (operation.map(it -> it.reach).orElse(Reach.NONE)) {
+          case CLIENTS -> onConnection(call);
+          case REGISTRY ->
+              nodes.isStandalone() && path.equals(ClusterOperations.RECOVER.path)
+                  ? on(List.of(nodes.self()), call) // not once per nsqlookupd
+                  : inRegistry(call);
+          case NAMED_REGISTRY -> inNamedRegistry(call);
+          case MEMBERS, EVERY_NODE ->
+              on(named(call).map(List::of).orElseGet(nodes::heralds), call.without("node"));
+          default -> onTopic(call, operation);
+        };
+    return change.thenApply(Changes::outcome).whenComplete((outcome, failure) -> watch.expire());
+  }
+
+  private Optional<Node> named(Call call) {
+    return call.query().find("node").map(nodes::named);
+  }
+
+  /** Changes a connection on the specified node, or on whichever node has it. */
+  private CompletionStage<Gathered<Reply>> onConnection(Call call) {
+    Optional<Node> named = named(call);
     if (named.isPresent() && !named.get().isHerald()) { // it would not check the caller's topics
       throw AllNodes.onlyStatistics();
     }
-    return named
-        .map(node -> gather(List.of(node), user, target))
-        .orElseGet(() -> gather(nodes.heralds(), user, target).thenApply(nodes::withAbsent))
-        .thenApply(Changes::outcome);
+    return named.isPresent()
+        ? on(List.of(named.get()), call.without("node"))
+        : on(nodes.heralds(), call).thenApply(nodes::withAbsent);
   }
 
-  private CompletionStage<Outcome> ask(
-      Sender user, String method, String path, QueryParameters query, byte[] body) {
-    String raw = user.rawQuery();
-    String target = "/" + path + "?" + raw;
-    if (path.equals("cluster/recover") && nodes.isStandalone()) { // not once per nsqlookupd
-      return all(List.of(nodes.self()), user, method, target, body);
-    }
-    if (OF_CLUSTER.contains(path)) {
-      return inRegistry(user, method, target, body);
-    }
-    if (path.equals("cluster/drain")) {
-      return drain(user, query.require("node", "MISSING_ARG_NODE"), without(raw, "node"));
-    }
-    if (path.startsWith(CONFIG)) {
-      List<Node> of =
-          query.find("node").map(node -> List.of(nodes.named(node))).orElseGet(nodes::heralds);
-      return all(of, user, method, "/" + path + "?" + without(raw, "node"), body);
-    }
-    return changeTopic(user, method, path, query, body);
-  }
-
-  /** Applies a change to a topic or to one of its channels. */
-  private CompletionStage<Outcome> changeTopic(
-      Sender user, String method, String path, QueryParameters query, byte[] body) {
-    String raw = user.rawQuery();
-    String target = "/" + path + "?" + raw;
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    if (path.equals("topic/delete") && query.isTrue("name_only")) { // only its name is left
-      return inRegistry(user, method, target, body);
-    }
-    if (BY_NODE.contains(path) && query.find("node").isPresent()) {
-      Node one = nodes.named(query.require("node", "MISSING_ARG_NODE"));
-      return all(List.of(one), user, method, "/" + path + "?" + without(raw, "node"), body);
-    }
-    List<Node> topicNodes = nodes.of(topic);
-    if (path.equals("topic/delete") || path.equals("channel/delete")) {
-      // The registry goes first, so that it stops sending consumers to a node that is deleting.
-      return nodes
-          .ask(nodes.place().lookups(), user.ask(method, target, body))
-          .thenCompose(done -> all(topicNodes, user, method, target, body));
-    }
-    if (path.equals("channel/seek") || path.equals("channel/create")) {
-      return seek(topicNodes, user, path, path.equals("channel/seek") ? "to" : "from");
-    }
-    if (OF_SETTINGS.contains(path)) {
-      return configure(topicNodes, user, method, path, body);
-    }
-    // Of the messages that have the ID on different nodes, the timestamp selects one.
-    boolean isRequeueById = path.equals("channel/requeue") && query.find("id").isPresent();
-    if (OF_TOPIC.contains(path) || isRequeueById) {
-      return all(topicNodes, user, method, target, body);
-    }
-    if (!ON_ONE.contains(path)) {
+  /** Changes a topic or one of its channels. */
+  private CompletionStage<Gathered<Reply>> onTopic(Call call, Optional<Operation> operation) {
+    QueryParameters query = call.query();
+    List<Node> of = nodes.of(query.require("topic", "MISSING_ARG_TOPIC"));
+    Reach reach = operation.map(it -> it.reach).orElse(Reach.NONE);
+    if (reach == Reach.NONE || (reach == Reach.MESSAGE && query.find("id").isEmpty())) {
       throw new HttpError(404, "NOT_FOUND", "no such endpoint can be forwarded to other nodes");
     }
-    List<Node> one = List.of(firstResponsive(topicNodes));
-    if (nodes.isStandalone() && path.equals("topic/create")) { // so that it is listed immediately
-      return nodes
-          .ask(
-              nodes.place().lookups(),
-              user.ask(method, "/topic/create?topic=" + URLEncoder.encode(topic, UTF_8), body))
-          .thenCompose(done -> all(one, user, method, target, body));
+    Optional<Node> named = named(call);
+    if (named.isPresent()) { // IDs, offsets and schedules belong to a single independent node
+      return on(List.of(named.get()), call.without("node"));
     }
-    return all(one, user, method, target, body);
+    return switch (reach) {
+      case DELETION -> delete(of, call);
+      case SETTINGS -> configure(of, call);
+      case SEEK -> seek(of, call, position(operation.get()));
+      case ONE_OF_TOPIC -> onOne(of, call);
+      default -> on(of, call);
+    };
   }
 
-  private Node firstResponsive(List<Node> of) {
-    return of.stream().filter(each -> !nodes.isUnresponsive(each)).findFirst().orElse(of.get(0));
+  private CompletionStage<Gathered<Reply>> delete(List<Node> of, Call call) {
+    return call.path.equals(TopicOperations.DELETE.path) && call.query().isTrue("name_only")
+        ? inRegistry(call) // only its name is left
+        : askRegistry(call).thenCompose(done -> on(of, call));
   }
 
-  private CompletionStage<Outcome> inRegistry(
-      Sender user, String method, String target, byte[] body) {
-    return one(
-        user, nodes.self(), nodes.ask(nodes.place().lookups(), user.ask(method, target, body)));
+  private CompletionStage<Gathered<Reply>> onOne(List<Node> of, Call call) {
+    List<Node> one =
+        List.of(of.stream().filter(it -> !nodes.isUnresponsive(it)).findFirst().orElse(of.get(0)));
+    if (!nodes.isStandalone() || !call.path.equals(TopicOperations.CREATE.path)) {
+      return on(one, call);
+    }
+    String topic = "topic=" + URLEncoder.encode(call.query().find("topic").orElseThrow(), UTF_8);
+    return askRegistry(
+            new Call(call.user, call.method, call.path, topic, call.body)) // lists it now
+        .thenCompose(done -> on(one, call));
   }
 
-  private CompletionStage<Outcome> all(
-      List<Node> of, Sender user, String method, String target, byte[] body) {
-    return nodes
-        .gather(
-            user, of, node -> nodes.ask(node, user, method, target, body, Timeouts.CLIENT_REQUEST))
-        .thenApply(Changes::outcome);
+  private CompletionStage<Reply> askRegistry(Call call) {
+    return nodes.ask(nodes.place().lookups(), call.user.ask(call.method, call.target(), call.body));
+  }
+
+  private CompletionStage<Gathered<Reply>> inRegistry(Call call) {
+    return nodes.gather(call.user, List.of(nodes.self()), self -> askRegistry(call));
+  }
+
+  private CompletionStage<Gathered<Reply>> on(List<Node> of, Call call) {
+    return nodes.gather(call.user, of, node -> ask(node, call));
+  }
+
+  private CompletionStage<Reply> ask(Node node, Call call) {
+    return nodes.ask(
+        node, call.user, call.method, call.target(), call.body, Timeouts.CLIENT_REQUEST);
   }
 
   /** Changes settings on all nodes, or on none if any of them asks for a confirmation. */
-  private CompletionStage<Outcome> configure(
-      List<Node> topicNodes, Sender user, String method, String path, byte[] body) {
-    String raw = user.rawQuery();
-    String target = "/" + path + "?" + without(raw, "dry_run");
-    if (topicNodes.size() == 1
-        || QueryParameters.parse(raw).discardPolicy() != DiscardPolicy.REJECT) {
-      return all(topicNodes, user, method, "/" + path + "?" + raw, body);
+  private CompletionStage<Gathered<Reply>> configure(List<Node> of, Call call) {
+    if (of.size() == 1 || call.query().discardPolicy() != DiscardPolicy.REJECT) {
+      return on(of, call);
     }
-    return all(topicNodes, user, method, target + "&dry_run=true", body)
+    return on(of, call.with("dry_run", "true"))
         .thenCompose(
             preview -> {
-              DiscardPolicy.REJECT.check(DiscardPolicy.ofNodes(preview.texts("discards")));
-              return all(topicNodes, user, method, target, body);
+              DiscardPolicy.REJECT.check(DiscardPolicy.ofNodes(outcome(preview).texts("discards")));
+              return on(of, call.without("dry_run"));
             });
   }
 
-  /**
-   * Seeks or creates a channel on all nodes. As with the partitions of one node, a node whose log
-   * starts after the target time seeks to its beginning, unless that is true of all nodes.
-   */
-  private CompletionStage<Outcome> seek(
-      List<Node> topicNodes, Sender user, String path, String position) {
-    String raw = user.rawQuery();
-    QueryParameters query = QueryParameters.parse(raw);
-    if (topicNodes.size() == 1
+  private static String position(Operation seek) {
+    return seek.query().stream()
+        .filter(it -> it.type().equals("Position"))
+        .findFirst()
+        .orElseThrow()
+        .name();
+  }
+
+  /** Seeks or creates a channel on all nodes, or on none if any of them asks for a confirmation. */
+  private CompletionStage<Gathered<Reply>> seek(List<Node> of, Call call, String position) {
+    QueryParameters query = call.query();
+    if (of.size() == 1
         || query.find(position).isEmpty()
         || query.discardPolicy() != DiscardPolicy.REJECT) {
-      return seek(topicNodes, user, path, position, raw);
+      return move(of, call, position);
     }
-    // Otherwise, some nodes could move while others ask for a confirmation.
-    return seek(topicNodes, user, path, position, without(raw, "dry_run") + "&dry_run=true")
+    return move(of, call.with("dry_run", "true"), position)
+        .thenApply(Changes::outcome)
         .thenCompose(
             preview -> {
               long skipped = skipped(preview);
@@ -245,7 +195,7 @@ public record Changes(Nodes nodes, CounterPoller watch) {
               DiscardPolicy.REJECT.check(
                   Optional.of(DiscardPolicy.describe(skipped) + "; " + undo)
                       .filter(any -> skipped > 0));
-              return seek(topicNodes, user, path, position, raw);
+              return move(of, call, position);
             });
   }
 
@@ -256,28 +206,22 @@ public record Changes(Nodes nodes, CounterPoller watch) {
         .sum();
   }
 
-  private CompletionStage<Outcome> seek(
-      List<Node> topicNodes, Sender user, String path, String position, String query) {
-    String fromOldest = without(query, position) + "&" + position + "=beginning";
-    return gather(topicNodes, user, "/" + path + "?" + query)
+  /**
+   * As with the partitions of one node, a node whose log starts after the target seeks to its
+   * beginning, unless that is true of all nodes.
+   */
+  private CompletionStage<Gathered<Reply>> move(List<Node> of, Call call, String position) {
+    return on(of, call)
         .thenCompose(
-            gathered -> {
+            first -> {
               List<Node> younger =
-                  gathered.answers().entrySet().stream()
-                      .filter(each -> isBeforeHistory(each.getValue()))
-                      .map(Map.Entry::getKey)
+                  first.answers().keySet().stream()
+                      .filter(it -> isBeforeHistory(first.answers().get(it)))
                       .toList();
-              return younger.size() == gathered.answers().size()
-                  ? CompletableFuture.completedFuture(gathered)
-                  : gather(younger, user, "/" + path + "?" + fromOldest)
-                      .thenApply(again -> merge(gathered, again));
-            })
-        .thenApply(Changes::outcome);
-  }
-
-  private CompletionStage<Gathered<Reply>> gather(List<Node> of, Sender user, String target) {
-    return nodes.gather(
-        user, of, node -> nodes.ask(node, user, "POST", target, Timeouts.CLIENT_REQUEST));
+              return younger.size() == first.answers().size()
+                  ? CompletableFuture.completedFuture(first)
+                  : on(younger, call.with(position, "beginning")).thenApply(it -> merge(first, it));
+            });
   }
 
   private static boolean isBeforeHistory(Reply reply) {
@@ -321,17 +265,12 @@ public record Changes(Nodes nodes, CounterPoller watch) {
     return new Outcome(answers, problems);
   }
 
-  private CompletionStage<Outcome> one(Sender user, Node node, CompletionStage<Reply> reply) {
-    return nodes.gather(user, List.of(node), any -> reply).thenApply(Changes::outcome);
-  }
-
-  /** Drains a node through its lookup port, or through its HTTP port if it has none. */
-  private CompletionStage<Outcome> drain(Sender user, String name, String query) {
+  /** Uses a node's lookup port, or its HTTP port if it has none. */
+  private CompletionStage<Gathered<Reply>> inNamedRegistry(Call call) {
+    String name = call.query().require("node", "MISSING_ARG_NODE");
     Node node = nodes.named(name);
-    String target = "/cluster/drain?" + query;
     if (node.isSelf()) {
-      return one(
-          user, node, nodes.ask(nodes.place().lookups(), user.ask("POST", target, new byte[0])));
+      return inRegistry(call.without("node"));
     }
     Endpoint port =
         nodes.place().cluster().get().members().stream()
@@ -342,7 +281,7 @@ public record Changes(Nodes nodes, CounterPoller watch) {
             .orElseThrow(() -> new HttpError(409, "NOT_HERALD", "the console cannot stop an nsqd"));
     Node atLookup =
         new Node(port.toString(), port.host(), port.port(), node.version(), false, true);
-    return one(user, node, nodes.ask(atLookup, user, "POST", target, Timeouts.CLIENT_REQUEST));
+    return nodes.gather(call.user, List.of(node), any -> ask(atLookup, call.without("node")));
   }
 
   /** Removes a parameter from a raw query. */

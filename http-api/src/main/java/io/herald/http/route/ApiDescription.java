@@ -1,58 +1,49 @@
 package io.herald.http.route;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.herald.common.text.NameSuggestion;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
-import io.herald.http.response.HeraldJson;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Operation.Part;
+import io.herald.http.operation.Operation.Port;
+import io.herald.http.operation.Operations;
+import io.herald.http.operation.Parameter;
 import io.herald.http.response.HttpError;
 import io.herald.http.server.Lazy;
-import java.io.IOException;
-import java.io.InputStream;
-import java.io.UncheckedIOException;
-import java.util.ArrayList;
-import java.util.HashMap;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.yaml.snakeyaml.LoaderOptions;
-import org.yaml.snakeyaml.Yaml;
+import java.util.stream.Stream;
 
-/**
- * The operations of one port, as declared in {@code http-api.yaml}. The file is read when a request
- * first needs it, and only the parameter names and the served documents stay in memory.
- */
+/** The operations of one port: their OpenAPI document, and the parameters that they accept. */
 public enum ApiDescription {
   /** The nsqd port, 4151. */
-  NSQD("nsqd", "Herald HTTP API"),
+  NSQD(Port.NSQD, "Herald HTTP API"),
   /** The nsqlookupd port, 4161. */
-  LOOKUP("lookup", "Herald lookup and cluster API");
+  LOOKUP(Port.LOOKUP, "Herald lookup and cluster API");
 
   /** The placeholders for the runtime settings. */
   static final Map<String, RuntimeSettings> SETTINGS =
       Map.of("TOPIC_SETTINGS", RuntimeSettings.TOPIC, "CHANNEL_SETTINGS", RuntimeSettings.CHANNEL);
 
   private static final String CLUSTER = "cluster";
-  private static final int ALIASES_MAX = 1000;
   private static final int SHOWN_LENGTH_MAX = 64;
-  private static final Lazy<Map<String, Parameters>> PARAMETERS =
-      new Lazy<>(ApiDescription::readParameters);
   private static final Lazy<Set<String>> NAMES =
       new Lazy<>(
           () ->
-              PARAMETERS.get().values().stream()
-                  .flatMap(each -> each.accepted().stream())
+              Operations.ALL.stream()
+                  .flatMap(it -> accepted(it).stream())
                   .collect(Collectors.toSet()));
 
-  private final String section;
+  private final Port port;
   private final String title;
 
-  ApiDescription(String section, String title) {
-    this.section = section;
+  ApiDescription(Port port, String title) {
+    this.port = port;
     this.title = title;
   }
 
@@ -62,20 +53,13 @@ public enum ApiDescription {
    * @param isForCluster whether to describe the operations as they are with {@code cluster=true}
    */
   public ObjectNode openApi(boolean isForCluster) {
-    JsonNode source = read();
-    return new OpenApiDocument(source, isForCluster).build(title, operations(source));
-  }
-
-  /**
-   * Rejects a query with a parameter that the endpoint would otherwise silently ignore.
-   *
-   * @param route the method and the path, such as {@code GET /config/:}
-   * @throws HttpError 400 INVALID_ARG, with the parameter's name and the closest valid one
-   */
-  void check(String route, Map<String, String> query) {
-    Parameters declared = PARAMETERS.get().get(section + " " + route);
-    Objects.requireNonNull(declared, () -> route + " is missing from http-api.yaml");
-    query.keySet().forEach(name -> declared.check(name, query));
+    Set<Port> ports = Set.of(port, Port.BOTH, Port.RELAYED);
+    List<Operation> operations =
+        Operations.ALL.stream()
+            .filter(it -> ports.contains(it.port()) && (!isForCluster || it.isForCluster()))
+            .sorted(Comparator.comparing(it -> it.text().section()))
+            .toList();
+    return new OpenApiDocument(isForCluster).build(title, operations);
   }
 
   /** Whether any endpoint has a query parameter or a setting with this name. */
@@ -84,91 +68,56 @@ public enum ApiDescription {
   }
 
   /**
-   * The query parameters of one operation.
+   * Rejects a query with a parameter that the endpoint would otherwise silently ignore.
    *
-   * @param guarded for an endpoint that ignores unknown parameters, the names that none may
-   *     resemble
-   * @param hasSettings whether the handler takes all other parameters as settings and checks them
+   * @throws HttpError 400 INVALID_ARG, with the parameter's name and the closest valid one
    */
-  private record Parameters(
-      List<String> accepted, List<String> guarded, boolean isOwn, boolean hasSettings) {
-    static Parameters of(JsonNode operation) {
-      List<String> accepted = new ArrayList<>();
-      List<String> guarded = new ArrayList<>();
-      operation.path("query").fieldNames().forEachRemaining(key -> accepted.addAll(names(key)));
-      operation.path("guarded").forEach(name -> guarded.addAll(names(name.asText())));
-      if (operation.path(CLUSTER).asBoolean()) {
-        accepted.add(CLUSTER);
-        guarded.add(CLUSTER);
-      }
-      boolean hasSettings = SETTINGS.keySet().stream().anyMatch(operation.path("query")::has);
-      return new Parameters(accepted, guarded, !operation.has("origin"), hasSettings);
-    }
-
-    private static List<String> names(String key) {
-      return SETTINGS.containsKey(key)
-          ? SETTINGS.get(key).all().stream().map(Setting::name).toList()
-          : List.of(key.replace("?", ""));
-    }
-
-    void check(String name, Map<String, String> query) {
-      if (accepted.contains(name)) {
-        if (name.equals(CLUSTER) && !Set.of("true", "false").contains(query.get(name))) {
+  static void check(Operation operation, Map<String, String> query) {
+    for (String name : query.keySet()) {
+      if (name.equals(CLUSTER) && operation.isForCluster()) {
+        if (!Set.of("true", "false").contains(query.get(name))) {
           throw HttpError.invalid("cluster: must be true or false");
         }
-        return;
-      }
-      if (isOwn && name.equals("node") && accepted.contains(CLUSTER)) {
+      } else if (name.equals("node") && operation.isOwn() && operation.isForCluster()) {
         if (!"true".equals(query.get(CLUSTER))) {
           throw HttpError.invalid("node: requires cluster=true");
         }
-      } else if (isOwn ? !hasSettings : NameSuggestion.resembled(name, guarded).isPresent()) {
-        throw unknown(name.substring(0, Math.min(name.length(), SHOWN_LENGTH_MAX)));
+      } else if (operation.parameter(name).isEmpty() && isMistake(operation, name)) {
+        throw unknown(name.substring(0, Math.min(name.length(), SHOWN_LENGTH_MAX)), operation);
       }
-    }
-
-    private HttpError unknown(String name) {
-      Optional<String> meant =
-          NameSuggestion.resembled(name, accepted).or(() -> NameSuggestion.near(name, accepted));
-      String all = accepted.isEmpty() ? "no parameters" : String.join(", ", accepted);
-      return HttpError.invalid(
-          name
-              + ": unknown parameter; "
-              + meant.map(it -> "did you mean " + it + "?").orElse("this endpoint accepts " + all));
     }
   }
 
-  private static Map<String, Parameters> readParameters() {
-    JsonNode source = read();
-    Map<String, Parameters> all = new HashMap<>();
-    for (ApiDescription port : values()) {
-      for (Map.Entry<String, JsonNode> each : port.operations(source).properties()) {
-        String route = each.getKey().replaceAll("\\{\\w+}", ":");
-        all.put(port.section + " " + route, Parameters.of(each.getValue()));
-      }
-    }
-    return all;
+  /** A handler that takes settings checks all undeclared parameters itself. */
+  private static boolean isMistake(Operation operation, String name) {
+    return operation.isOwn()
+        ? operation.query().stream().noneMatch(it -> SETTINGS.containsKey(it.name()))
+        : NameSuggestion.resembled(name, names(operation, operation.lines(Part.GUARDED).stream()))
+            .isPresent();
   }
 
-  private ObjectNode operations(JsonNode source) {
-    ObjectNode all = source.get(section).deepCopy();
-    for (Map.Entry<String, JsonNode> each : source.get(LOOKUP.section).properties()) {
-      if (each.getValue().has("relayed")) {
-        all.set(each.getKey(), each.getValue());
-      }
-    }
-    return all.setAll((ObjectNode) source.get("both"));
+  private static List<String> accepted(Operation operation) {
+    return names(operation, operation.query().stream().map(Parameter::name));
   }
 
-  private static JsonNode read() {
-    LoaderOptions options = new LoaderOptions();
-    options.setMaxAliasesForCollections(ALIASES_MAX);
-    options.setAllowDuplicateKeys(false);
-    try (InputStream file = ApiDescription.class.getResourceAsStream("http-api.yaml")) {
-      Object source = new Yaml(options).load(file);
-      return HeraldJson.MAPPER.valueToTree(source);
-    } catch (IOException impossible) {
-      throw new UncheckedIOException(impossible);
-    }
+  /** Expands the placeholders for settings, and adds {@code cluster} if the operation has it. */
+  private static List<String> names(Operation operation, Stream<String> declared) {
+    return Stream.concat(declared, Stream.of(CLUSTER).filter(any -> operation.isForCluster()))
+        .flatMap(
+            name ->
+                SETTINGS.containsKey(name)
+                    ? SETTINGS.get(name).all().stream().map(Setting::name)
+                    : Stream.of(name))
+        .toList();
+  }
+
+  private static HttpError unknown(String name, Operation operation) {
+    List<String> accepted = accepted(operation);
+    Optional<String> meant =
+        NameSuggestion.resembled(name, accepted).or(() -> NameSuggestion.near(name, accepted));
+    String all = accepted.isEmpty() ? "no parameters" : String.join(", ", accepted);
+    String advice =
+        meant.map(it -> "did you mean " + it + "?").orElse("this endpoint accepts " + all);
+    return HttpError.invalid(name + ": unknown parameter; " + advice);
   }
 }

@@ -25,6 +25,7 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.Endpoint;
 import io.herald.config.Secrets;
+import io.herald.http.operation.Operation;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpClientStats;
@@ -94,6 +95,7 @@ public final class Exchange {
   private final String path;
   private final String parameter;
   private ClientMemory memory;
+  private Operation operation; // null until the request is routed
   private QueryParameters query;
   private boolean bodyTaken;
   private volatile boolean isBodyDelayed; // it has had to wait for memory
@@ -154,6 +156,12 @@ public final class Exchange {
 
   public String path() {
     return path;
+  }
+
+  /** Lets the query be read with the ranges and defaults that an operation declares. */
+  void serve(Operation routed) {
+    operation = routed;
+    query = null;
   }
 
   /** Marks the endpoint as Herald's own, which determines the error format. */
@@ -313,7 +321,8 @@ public final class Exchange {
           (isOtlp() ? request.getHeader("herald-topic") : Optional.<HttpHeader>empty())
               .map(header -> "&topic=" + URLEncoder.encode(header.value(), StandardCharsets.UTF_8))
               .orElse("");
-      query = QueryParameters.parse(request.getUri().rawQueryString().orElse("") + ofHeader);
+      query =
+          QueryParameters.parse(request.getUri().rawQueryString().orElse("") + ofHeader, operation);
     }
     return query;
   }

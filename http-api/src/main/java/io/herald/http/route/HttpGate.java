@@ -28,6 +28,7 @@ import io.herald.broker.tls.CertificateSubject;
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.AuthSettings.Auth;
 import io.herald.config.Settings;
+import io.herald.http.operation.Access;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
 import io.herald.http.server.HttpConnection;

@@ -4,11 +4,19 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.herald.broker.auth.Role;
 import io.herald.config.HeraldVersion;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.Setting;
+import io.herald.http.operation.Access;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Operation.Part;
+import io.herald.http.operation.Parameter;
+import io.herald.http.response.HeraldJson;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -18,30 +26,39 @@ import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.yaml.snakeyaml.LoaderOptions;
+import org.yaml.snakeyaml.Yaml;
 
-/** Expands the notation of {@code http-api.yaml}, which that file explains, to OpenAPI 3.1. */
+/** Expands operations and the schemas of {@code http-api.yaml} to OpenAPI 3.1. */
 final class OpenApiDocument {
-  private static final Pattern LINE = Pattern.compile("(?s)([^ =]+)(?:=(\\S+))?(?: (.*))?");
   private static final Pattern RANGE = Pattern.compile("(\\d+)\\.\\.(\\d+)");
   private static final String DESCRIPTION = "description";
   private static final String JSON = "application/json";
   private static final String SCHEMA = "schema";
   private static final String TYPE = "type";
 
-  private final JsonNode source;
+  private final JsonNode source = read();
   private final boolean isForCluster;
   private final SortedMap<String, JsonNode> usedSchemas = new TreeMap<>();
 
   /** A parameter, header or field. */
   private record Member(String name, boolean isRequired, ObjectNode schema) {}
 
-  OpenApiDocument(JsonNode source, boolean isForCluster) {
-    this.source = source;
+  OpenApiDocument(boolean isForCluster) {
     this.isForCluster = isForCluster;
   }
 
-  /** Builds the document; {@code operations} are keyed by method and path. */
-  ObjectNode build(String title, JsonNode operations) {
+  private static JsonNode read() {
+    LoaderOptions options = new LoaderOptions();
+    options.setAllowDuplicateKeys(false);
+    try (InputStream file = OpenApiDocument.class.getResourceAsStream("http-api.yaml")) {
+      return HeraldJson.MAPPER.valueToTree(new Yaml(options).<Object>load(file));
+    } catch (IOException impossible) {
+      throw new UncheckedIOException(impossible);
+    }
+  }
+
+  ObjectNode build(String title, List<Operation> operations) {
     ObjectNode document = object().put("openapi", "3.1.0");
     document
         .putObject("info")
@@ -50,18 +67,14 @@ final class OpenApiDocument {
         .set(DESCRIPTION, source.get(DESCRIPTION));
     document.putArray("servers").addObject().put("url", "/");
     ArrayNode tags = document.putArray("tags");
-    for (Map.Entry<String, JsonNode> each : operations.properties()) {
-      if (!isForCluster || each.getValue().path("cluster").asBoolean()) {
-        String[] route = each.getKey().split(" ", 2);
-        ObjectNode path = document.withObjectProperty("paths").withObjectProperty(route[1]);
-        path.set(route[0].toLowerCase(Locale.ROOT), operation(each.getValue()));
-      }
+    for (Operation each : operations) {
+      ObjectNode path = document.withObjectProperty("paths").withObjectProperty(each.path);
+      path.set(each.method.toLowerCase(Locale.ROOT), operation(each));
     }
-    document.findValues("tags").stream()
-        .flatMap(JsonNode::valueStream)
+    operations.stream()
+        .map(it -> it.text().section().title())
         .distinct()
-        .toList()
-        .forEach(tag -> tags.addObject().set("name", tag));
+        .forEach(tag -> tags.addObject().put("name", tag));
     ObjectNode components = document.putObject("components");
     ObjectNode schemes = components.putObject("securitySchemes");
     schemes.putObject("token").put(TYPE, "http").put("scheme", "bearer");
@@ -71,18 +84,16 @@ final class OpenApiDocument {
     return document;
   }
 
-  private ObjectNode operation(JsonNode declared) {
-    String role = declared.get("role").asText();
-    ObjectNode operation = object().put("operationId", declared.get("id").asText());
-    operation.putArray("tags").add(declared.get("tag"));
-    Stream.of("summary", DESCRIPTION)
-        .filter(declared::has)
-        .forEach(key -> operation.set(key, declared.get(key)));
-    operation
-        .put("x-origin", declared.path("origin").asText("herald"))
-        .put("x-role", role)
-        .put("x-cluster", declared.path("cluster").asBoolean());
-    ArrayNode security = operation.putArray("security");
+  private ObjectNode operation(Operation declared) {
+    ObjectNode operation = object().put("operationId", declared.id);
+    operation.putArray("tags").add(declared.text().section().title());
+    operation.put("summary", declared.text().summary());
+    if (!declared.text().description().isEmpty()) {
+      operation.put(DESCRIPTION, declared.text().description());
+    }
+    String role = role(declared.access);
+    operation.put("x-origin", declared.origin).put("x-role", role);
+    ArrayNode security = operation.put("x-cluster", declared.isForCluster()).putArray("security");
     if (!role.equals("none")) {
       security.addObject(); // authentication is off by default
       for (String scheme : List.of("token", "certificate")) {
@@ -91,33 +102,38 @@ final class OpenApiDocument {
       }
     }
     operation.set("parameters", parameters(declared));
-    for (String key : List.of("body", "body?")) {
-      if (declared.has(key)) {
-        operation.set(
-            "requestBody", content(declared.get(key), "").put("required", key.equals("body")));
-      }
+    if (declared.has(Part.BODY)) {
+      List<Member> body = members(declared.lines(Part.BODY));
+      operation.set("requestBody", content(body, "").put("required", body.get(0).isRequired));
     }
     return operation.set("responses", responses(declared));
   }
 
-  private ArrayNode parameters(JsonNode declared) {
-    ObjectNode query = declared.has("query") ? declared.get("query").deepCopy() : object();
-    if (isForCluster) {
-      query.put("cluster", "enum(true) Send the request to all affected nodes.");
-      query.put("node?", "string Send it only to this node, as `BROADCAST_ADDRESS:HTTP_PORT`.");
+  /** The role that a token needs. Only guests have {@code MANAGE} without {@code ADMIN}. */
+  private static String role(Access access) {
+    if (access.role() == null) {
+      return access == Access.OPEN ? "none" : "any";
     }
-    Map<String, JsonNode> byLocation = new LinkedHashMap<>();
-    byLocation.put("path", declared.path("path"));
-    byLocation.put("query", query);
-    byLocation.put("header", isForCluster ? object() : declared.path("headers")); // not forwarded
+    return access.role() == Role.MANAGE ? "admin" : access.role().name().toLowerCase(Locale.ROOT);
+  }
+
+  private ArrayNode parameters(Operation declared) {
+    List<String> query = new ArrayList<>(declared.lines(Part.QUERY));
+    if (isForCluster) {
+      query.add("cluster: enum(true) Send the request to all affected nodes.");
+      query.add("node?: string Send it only to this node, as `BROADCAST_ADDRESS:HTTP_PORT`.");
+    }
     ArrayNode all = JsonNodeFactory.instance.arrayNode();
-    byLocation.forEach(
-        (location, lines) -> {
-          for (Member member : members(lines)) {
-            all.addObject().put("name", member.name).put("in", location).setAll(wrapped(member));
-          }
-        });
+    add(all, "path", declared.lines(Part.PATH));
+    add(all, "query", query);
+    add(all, "header", isForCluster ? List.of() : declared.lines(Part.HEADERS)); // not forwarded
     return all;
+  }
+
+  private void add(ArrayNode parameters, String location, List<String> lines) {
+    for (Member member : members(lines)) {
+      parameters.addObject().put("name", member.name).put("in", location).setAll(wrapped(member));
+    }
   }
 
   /** A parameter or header, whose description is next to its schema. */
@@ -128,37 +144,53 @@ final class OpenApiDocument {
     return wrapper.set(SCHEMA, member.schema);
   }
 
-  private ObjectNode responses(JsonNode declared) {
+  private ObjectNode responses(Operation declared) {
+    Map<String, List<String>> byStatus = new TreeMap<>();
+    for (String line : declared.lines(Part.RESPONSES)) {
+      String[] parts = line.split("\\??: ", 2);
+      byStatus.computeIfAbsent(parts[0], any -> new ArrayList<>()).add(parts[1]);
+    }
     ObjectNode responses = object();
-    JsonNode returned =
-        declared.has("returns?") ? declared.get("returns?") : declared.path("returns");
-    ObjectNode success = content(returned, "Success.");
+    ObjectNode success = content(bodies(byStatus.getOrDefault("200", List.of())), "Success.");
     if (isForCluster) {
-      boolean mayBeEmpty = !declared.has("returns");
+      boolean mayBeEmpty =
+          declared.lines(Part.RESPONSES).stream().noneMatch(it -> it.startsWith("200:"));
       responses.set("200", ofAllNodes(success, mayBeEmpty, "All nodes responded."));
       responses.set("207", ofAllNodes(success, mayBeEmpty, "Some nodes failed; see `problems`."));
     } else {
-      responses.set("200", withHeaders(success, declared.path("returnsHeaders")));
+      responses.set("200", withHeaders(success, declared.lines(Part.RESPONSE_HEADERS)));
     }
-    String errorType = declared.has("origin") && !isForCluster ? "NsqError" : "Error";
-    JsonNode error =
-        declared.has("errorBody") ? declared.get("errorBody") : object().put(JSON, errorType);
-    for (Map.Entry<String, JsonNode> each : declared.path("errors").properties()) {
-      JsonNode codes = each.getValue();
-      responses.set(
-          each.getKey(),
-          codes.isObject()
-              ? content(codes, "")
-              : content(error, "`" + codes.asText().replace(" ", "`, `") + "`"));
-    }
-    responses.set("default", content(error, "Any other error."));
-    responses.properties().stream()
-        .filter(each -> !each.getKey().startsWith("2"))
-        .forEach(each -> withHeaders((ObjectNode) each.getValue(), declared.path("errorHeaders")));
+    List<String> error =
+        byStatus.getOrDefault(
+            "default", List.of(declared.isOwn() || isForCluster ? "Error" : "NsqError"));
+    byStatus.remove("200");
+    byStatus.put("default", List.of());
+    byStatus.forEach(
+        (status, lines) ->
+            responses.set(
+                status, withHeaders(error(lines, error), declared.lines(Part.ERROR_HEADERS))));
     return responses;
   }
 
-  private ObjectNode withHeaders(ObjectNode response, JsonNode headers) {
+  /** An error, whose lines are its codes or its own body; none for all other errors. */
+  private ObjectNode error(List<String> lines, List<String> usualBody) {
+    if (lines.isEmpty()) {
+      return content(bodies(usualBody), "Any other error.");
+    }
+    return hasMediaType(lines.get(0))
+        ? content(bodies(lines), "")
+        : content(bodies(usualBody), "`" + lines.get(0).replace(" ", "`, `") + "`");
+  }
+
+  private List<Member> bodies(List<String> lines) {
+    return members(lines.stream().map(it -> hasMediaType(it) ? it : JSON + ": " + it).toList());
+  }
+
+  private static boolean hasMediaType(String line) {
+    return line.split(" ", 2)[0].endsWith(":");
+  }
+
+  private ObjectNode withHeaders(ObjectNode response, List<String> headers) {
     members(headers)
         .forEach(it -> response.withObjectProperty("headers").set(it.name, wrapped(it)));
     return response;
@@ -180,16 +212,11 @@ final class OpenApiDocument {
     return response;
   }
 
-  /**
-   * A request body or a response.
-   *
-   * @param declared a type for JSON, types by media type, or missing if there is no content
-   */
-  private ObjectNode content(JsonNode declared, String fallbackDescription) {
+  /** A request body or a response. */
+  private ObjectNode content(List<Member> byMediaType, String fallbackDescription) {
     ObjectNode response = object().put(DESCRIPTION, fallbackDescription);
     List<String> descriptions = new ArrayList<>();
-    JsonNode byMediaType = declared.isTextual() ? object().set(JSON, declared) : declared;
-    for (Member each : members(byMediaType)) {
+    for (Member each : byMediaType) {
       if (each.schema.has(DESCRIPTION)) {
         descriptions.add(each.schema.remove(DESCRIPTION).asText());
       }
@@ -200,32 +227,26 @@ final class OpenApiDocument {
         : response.put(DESCRIPTION, String.join(" ", descriptions));
   }
 
-  private List<Member> members(JsonNode lines) {
+  private List<Member> members(List<String> lines) {
     List<Member> members = new ArrayList<>();
-    for (Map.Entry<String, JsonNode> each : lines.properties()) {
-      String key = each.getKey();
-      RuntimeSettings settings = ApiDescription.SETTINGS.get(key);
+    for (String line : lines) {
+      Parameter each = Parameter.of(line);
+      RuntimeSettings settings = ApiDescription.SETTINGS.get(each.name());
       if (settings == null) {
-        members.add(new Member(key.replace("?", ""), !key.endsWith("?"), line(each.getValue())));
+        members.add(new Member(each.name(), each.isRequired(), schema(each)));
       } else {
         for (Setting<?> setting : settings.all()) {
           String text = setting.description() + " Must be " + setting.validRange() + ".";
-          members.add(
-              new Member(setting.name(), false, line(each.getValue()).put(DESCRIPTION, text)));
+          members.add(new Member(setting.name(), false, schema(each).put(DESCRIPTION, text)));
         }
       }
     }
     return members;
   }
 
-  /** Parses {@code TYPE=DEFAULT Description}. */
-  private ObjectNode line(JsonNode text) {
-    Matcher line = LINE.matcher(text.asText());
-    if (!line.matches()) {
-      throw new IllegalArgumentException("http-api.yaml: not a type: " + text);
-    }
-    ObjectNode schema = type(line.group(1));
-    String fallback = line.group(2);
+  private ObjectNode schema(Parameter declared) {
+    ObjectNode schema = type(declared.type());
+    String fallback = declared.fallback();
     if (fallback != null) {
       switch (schema.path(TYPE).asText()) {
         case "integer" -> schema.put("default", Long.parseLong(fallback));
@@ -233,7 +254,9 @@ final class OpenApiDocument {
         default -> schema.put("default", fallback);
       }
     }
-    return line.group(3) == null ? schema : schema.put(DESCRIPTION, line.group(3));
+    return declared.description() == null
+        ? schema
+        : schema.put(DESCRIPTION, declared.description());
   }
 
   private ObjectNode type(String text) {
@@ -251,8 +274,7 @@ final class OpenApiDocument {
           .put("maximum", Long.parseLong(range.group(2)));
     } else if (text.startsWith("enum(")) {
       ObjectNode schema = type("string");
-      String words = text.substring("enum(".length(), text.length() - 1);
-      Stream.of(words.split(",", -1)).forEach(schema.putArray("enum")::add);
+      Parameter.of(": " + text).words().forEach(schema.putArray("enum")::add);
       return schema;
     }
     return switch (text) {
@@ -274,7 +296,8 @@ final class OpenApiDocument {
   private ObjectNode reference(String name) {
     if (!usedSchemas.containsKey(name)) {
       JsonNode declared = source.get("schemas").required(name);
-      JsonNode schema = declared.isTextual() ? line(declared) : declared;
+      JsonNode schema =
+          declared.isTextual() ? schema(Parameter.of(": " + declared.asText())) : declared;
       if (declared.has("fields")) {
         ObjectNode own = declared.<ObjectNode>deepCopy().retain(DESCRIPTION);
         schema = own.setAll(objectOf(fields(declared)));
@@ -289,7 +312,8 @@ final class OpenApiDocument {
     for (JsonNode parent : declared.path("extends")) {
       fields.addAll(fields(source.get("schemas").required(parent.asText())));
     }
-    fields.addAll(members(declared.get("fields")));
+    Stream<Map.Entry<String, JsonNode>> own = declared.get("fields").propertyStream();
+    fields.addAll(members(own.map(it -> it.getKey() + ": " + it.getValue().asText()).toList()));
     return fields;
   }
 

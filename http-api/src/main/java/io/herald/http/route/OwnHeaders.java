@@ -2,6 +2,7 @@ package io.herald.http.route;
 
 import akka.http.javadsl.model.HttpHeader;
 import io.herald.common.text.Printable;
+import io.herald.http.operation.Access;
 import io.herald.http.response.HttpError;
 import io.herald.protocol.command.PublishParameters;
 

@@ -3,6 +3,8 @@ package io.herald.http.route;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.common.text.GoDuration;
 import io.herald.config.Secrets;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Parameter;
 import io.herald.http.response.HttpError;
 import io.herald.protocol.message.MessageId;
 import java.net.URLDecoder;
@@ -14,6 +16,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -35,8 +38,10 @@ public final class QueryParameters {
   private static final Set<String> CONFIDENTIAL = Set.of("receipt", "ext");
 
   private final String raw;
+  private final Operation operation; // null if the parameters are not declared
 
-  private QueryParameters(String raw) {
+  private QueryParameters(String raw, Operation operation) {
+    this.operation = operation;
     this.raw = raw;
   }
 
@@ -46,10 +51,14 @@ public final class QueryParameters {
    * @throws HttpError 400 INVALID_REQUEST
    */
   public static QueryParameters parse(String query) {
+    return parse(query, null);
+  }
+
+  static QueryParameters parse(String query, Operation operation) {
     if (query.indexOf(';') >= 0 || (query.indexOf('%') >= 0 && BAD_ESCAPE.matcher(query).find())) {
       throw new HttpError(400, "INVALID_REQUEST");
     }
-    return new QueryParameters(query);
+    return new QueryParameters(query, operation);
   }
 
   /** A raw query for the log. Unknown parameters lose their values, which may be credentials. */
@@ -161,6 +170,41 @@ public final class QueryParameters {
   public DiscardPolicy discardPolicy() {
     DiscardPolicy real = isTrue("confirm") ? DiscardPolicy.CONFIRMED : DiscardPolicy.REJECT;
     return isTrue("dry_run") ? DiscardPolicy.DRY_RUN : real;
+  }
+
+  /** A number in its declared range, otherwise 400; the declared default if absent. */
+  public int number(String key) {
+    return number(key, Integer.parseInt(declared(key).fallback()));
+  }
+
+  /** The same for a number that has no default. */
+  public int number(String key, int whenAbsent) {
+    Parameter range = declared(key);
+    return (int) number(key, range.min(), range.max(), whenAbsent);
+  }
+
+  /** One of the declared words, otherwise 400; the declared default if absent. */
+  public String oneOf(String key) {
+    return word(key, words -> "one of " + String.join(", ", words));
+  }
+
+  /** Like {@link #oneOf}, with an error in the form "must be a, b or c". */
+  public String either(String key) {
+    return word(key, words -> String.join(", ", words).replaceFirst(", (\\w+)$", " or $1"));
+  }
+
+  private String word(String key, Function<List<String>, String> rule) {
+    Parameter choice = declared(key);
+    return find(key)
+        .or(() -> Optional.ofNullable(choice.fallback()))
+        .filter(choice.words()::contains)
+        .orElseThrow(() -> HttpError.invalid(key + ": must be " + rule.apply(choice.words())));
+  }
+
+  private Parameter declared(String key) {
+    return operation
+        .parameter(key)
+        .orElseThrow(() -> new IllegalStateException(operation + " does not declare " + key));
   }
 
   /** A number in this range, otherwise 400. */

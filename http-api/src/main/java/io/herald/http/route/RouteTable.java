@@ -11,6 +11,12 @@ import io.herald.broker.auth.Caller;
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.config.Secrets;
+import io.herald.http.operation.Access;
+import io.herald.http.operation.MonitorOperations;
+import io.herald.http.operation.NodeOperations;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Operation.Part;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.Responses;
@@ -59,12 +65,14 @@ public class RouteTable implements HttpSite {
   private static final int NAMING_BODY_BYTES_MAX = 64 << 10;
 
   private static final int FORBIDDEN = 403;
+  private static final OtherTopics NO_OTHERS = (exchange, body) -> Stream.empty();
 
   /** Errors with a lower status are about the request, and do not quote the store. */
   private static final int CONFLICT = 409;
 
   /** The endpoints that report errors of the archive in a successful response. */
-  private static final Set<String> REPORTS = Set.of("/verify", "/topic/skip-lost");
+  private static final Set<String> REPORTS =
+      Set.of(MonitorOperations.VERIFY.path, TopicOperations.SKIP_LOST.path);
 
   /**
    * Handles a request; an {@link HttpError}, whether thrown or failing the stage, becomes the
@@ -88,29 +96,13 @@ public class RouteTable implements HttpSite {
    *     the others wait
    */
   private record Route(
+      Operation operation,
       Access access,
       Handler handler,
       boolean readsBody,
-      boolean isOwn,
       OtherTopics others,
       AtomicLong wanted,
       AtomicLong wantedForBodies) {
-
-    Route(Access access, Handler handler, boolean readsBody, boolean isOwn) {
-      this(access, handler, readsBody, isOwn, (exchange, body) -> Stream.empty());
-    }
-
-    Route(Access access, Handler handler, boolean readsBody, boolean isOwn, OtherTopics others) {
-      this(
-          access,
-          handler,
-          readsBody,
-          isOwn,
-          others,
-          new AtomicLong(wantedAtLeast(access)),
-          new AtomicLong(wantedAtLeast(access)));
-    }
-
     /** Handles a query once memory for its response is reserved. */
     CompletionStage<HttpResponse> answer(Exchange exchange) {
       if (!isQuery(exchange)) {
@@ -160,7 +152,7 @@ public class RouteTable implements HttpSite {
   private final Map<String, Boolean> isOwnBySegment = new HashMap<>();
 
   private final ToLongFunction<Exchange> fanOutBytes;
-  private ApiDescription description; // null if the routes are not described
+  private boolean isDescribed;
 
   /** Creates a table whose routes do not query partitions. */
   public RouteTable(HttpRuntime runtime, HttpGate gate) {
@@ -179,61 +171,42 @@ public class RouteTable implements HttpSite {
   }
 
   /** Serves the description at {@code /openapi.json}, and checks query parameters against it. */
-  public final RouteTable describedBy(ApiDescription routes) {
-    description = routes;
-    Map<String, byte[]> documents = new ConcurrentHashMap<>(); // by scope
-    return addOwn(
-        "GET",
-        "/openapi.json",
-        Access.KNOWN,
-        exchange -> {
-          String scope = exchange.query().find("scope").orElse("node");
-          if (!scope.equals("node") && !scope.equals("cluster")) {
-            throw HttpError.invalid("scope: must be node or cluster");
-          }
-          return CompletableFuture.completedFuture(
-              Responses.json(
-                  documents.computeIfAbsent(
-                      scope, any -> HeraldJson.write(routes.openApi(scope.equals("cluster"))))));
-        });
+  public final RouteTable describedBy(ApiDescription port) {
+    isDescribed = true;
+    Map<Boolean, byte[]> documents = new ConcurrentHashMap<>();
+    return addNow(
+        NodeOperations.OPENAPI,
+        exchange ->
+            Responses.json(
+                documents.computeIfAbsent(
+                    exchange.query().either("scope").equals("cluster"),
+                    isForCluster -> HeraldJson.write(port.openApi(isForCluster)))));
   }
 
   /**
-   * Adds a route without a body; a path that ends in {@code /:} has a parameter there.
+   * Adds a route. If its operation has a body, the responder reads it.
    *
-   * @param responder returns, on any thread, a complete response, a record to serialize as JSON, or
-   *     {@link Done} for an empty response
+   * @param responder returns a complete response, a record to serialize as JSON, or {@link Done}
+   *     for an empty response. It may complete on any thread, except that one of NSQ's endpoints
+   *     with a body completes on the HTTP threads, which saves a publish a thread switch
    */
   public final RouteTable add(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
-    return add(method, path, new Route(access, answering(responder), false, false));
+      Operation operation, Function<Exchange, CompletionStage<?>> responder) {
+    boolean hasBody = operation.has(Part.BODY);
+    Handler handler =
+        hasBody && !operation.isOwn()
+            ? exchange -> responder.apply(exchange).thenApply(RouteTable::response)
+            : answering(responder);
+    return add(operation, handler, hasBody, NO_OTHERS);
   }
 
   /** Adds a route without a body that responds synchronously. */
-  public final RouteTable addNow(
-      String method, String path, Access access, Function<Exchange, ?> responder) {
-    Handler handler =
-        exchange -> CompletableFuture.completedFuture(response(responder.apply(exchange)));
-    return add(method, path, new Route(access, handler, false, false));
-  }
-
-  /** Adds a route that reads the body itself and completes on the HTTP threads. */
-  public final RouteTable addReading(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
-    Handler handler = exchange -> responder.apply(exchange).thenApply(RouteTable::response);
-    return add(method, path, new Route(access, handler, true, false));
-  }
-
-  /** Adds one of Herald's own routes, whose errors have a code and a message. */
-  public final RouteTable addOwn(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
-    return add(method, path, new Route(access, answering(responder), false, true));
-  }
-
-  /** Like {@link #addOwn}, for a route that reads the body itself. */
-  public final RouteTable addOwnReading(
-      String method, String path, Access access, Function<Exchange, CompletionStage<?>> responder) {
-    return add(method, path, new Route(access, answering(responder), true, true));
+  public final RouteTable addNow(Operation operation, Function<Exchange, ?> responder) {
+    return add(
+        operation,
+        it -> CompletableFuture.completedFuture(response(responder.apply(it))),
+        false,
+        NO_OTHERS);
   }
 
   /**
@@ -242,10 +215,8 @@ public class RouteTable implements HttpSite {
    *
    * @param action receives the request and its body, which is at most 64 KiB
    */
-  public final RouteTable addOwnNaming(
-      String method,
-      String path,
-      Access access,
+  public final RouteTable addNaming(
+      Operation operation,
       OtherTopics others,
       BiFunction<Exchange, byte[], CompletionStage<?>> action) {
     Handler handler =
@@ -260,7 +231,7 @@ public class RouteTable implements HttpSite {
                               exchange.fanOutBytes(),
                               () -> action.apply(exchange, body).thenApply(Object.class::cast));
                         }));
-    return add(method, path, new Route(access, handler, true, true, others));
+    return add(operation, handler, true, others);
   }
 
   private static void authorize(Exchange exchange, OtherTopics others, byte[] body) {
@@ -291,9 +262,22 @@ public class RouteTable implements HttpSite {
     return answer instanceof Done ? Responses.done() : Responses.json(answer);
   }
 
-  private RouteTable add(String method, String path, Route route) {
-    byPath.computeIfAbsent(path, any -> new HashMap<>()).put(method, route);
-    isOwnBySegment.merge(firstSegment(path), route.isOwn, Boolean::logicalAnd);
+  private RouteTable add(
+      Operation operation, Handler handler, boolean readsBody, OtherTopics others) {
+    long bytes = Route.wantedAtLeast(operation.access);
+    var route =
+        new Route(
+            operation,
+            operation.access,
+            handler,
+            readsBody,
+            others,
+            new AtomicLong(bytes),
+            new AtomicLong(bytes));
+    int brace = operation.path.indexOf('{');
+    String path = brace < 0 ? operation.path : operation.path.substring(0, brace) + ":";
+    byPath.computeIfAbsent(path, any -> new HashMap<>()).put(operation.method, route);
+    isOwnBySegment.merge(firstSegment(path), operation.isOwn(), Boolean::logicalAnd);
     return this;
   }
 
@@ -372,7 +356,7 @@ public class RouteTable implements HttpSite {
   public final boolean isOwn(String path) {
     Map<String, Route> byMethod = byPath.get(patternOf(path));
     return byMethod != null
-        ? byMethod.values().stream().anyMatch(Route::isOwn)
+        ? byMethod.values().stream().anyMatch(route -> route.operation.isOwn())
         : isOwnBySegment.getOrDefault(firstSegment(path), false);
   }
 
@@ -449,6 +433,7 @@ public class RouteTable implements HttpSite {
       HttpResponse answer = unrouted(exchange, patternOf(exchange.path()));
       return run(any -> exchange.drain().thenApply(done -> answer), exchange);
     }
+    exchange.serve(route.operation);
     String topic = route.access.isForTopic() ? exchange.queryOrEmpty("topic") : "";
     ClientMemory memory = runtime.memory();
     exchange.chargeTo(TopicName.isValid(topic) ? memory.of(new TopicName(topic)) : memory);
@@ -475,19 +460,16 @@ public class RouteTable implements HttpSite {
       AuditLog.requireRoom();
     }
     OwnHeaders.check(exchange, route.access);
-    if (description == null || route.access == Access.PUBLISH) {
+    if (!isDescribed || route.access == Access.PUBLISH) {
       return exchange;
     }
-    Map<String, String> query = route.isOwn ? exchange.query().toMap() : beyondNsq(exchange);
-    if (!query.isEmpty()) {
-      description.check(exchange.method() + " " + patternOf(exchange.path()), query);
-    }
+    Operation operation = route.operation;
+    ApiDescription.check(
+        operation, operation.isOwn() ? exchange.query().toMap() : beyondNsq(exchange));
     return exchange;
   }
 
-  /**
-   * The parameters without the two most common ones, so that lookups never load the description.
-   */
+  /** The parameters without the two most common ones, which spares a lookup the check. */
   private static Map<String, String> beyondNsq(Exchange exchange) {
     try {
       Map<String, String> query = exchange.query().toMap();

@@ -1,4 +1,4 @@
-package io.herald.http.route;
+package io.herald.http.operation;
 
 import io.herald.broker.auth.Caller;
 import io.herald.broker.auth.Role;
@@ -69,17 +69,17 @@ public enum Access {
   }
 
   /** The role that the route needs; null if any caller may use it. */
-  Role role() {
+  public Role role() {
     return role;
   }
 
   /** Whether the query's names matter. An auth server limits what a guest may consume. */
-  boolean dependsOnNames(Caller caller) {
+  public boolean dependsOnNames(Caller caller) {
     return caller.isLimited() || (this == CONSUME && caller.isGuest());
   }
 
   /** Whether a caller may use the route; the topic and channel are empty if the query has none. */
-  boolean isGranted(Caller caller, String topic, String channel) {
+  public boolean isGranted(Caller caller, String topic, String channel) {
     if (role != null && !caller.may(role)) {
       return false;
     }
@@ -94,7 +94,7 @@ public enum Access {
   }
 
   /** Whether other sites may link to the route. */
-  boolean allowsCrossSite() {
+  public boolean allowsCrossSite() {
     return switch (this) {
       case SEARCH_TOPIC, SEARCH_NODE, PUBLISH, CONSUME -> false;
       case MANAGE_TOPIC, MANAGE_NODE -> false;
@@ -106,7 +106,7 @@ public enum Access {
   }
 
   /** Whether a route may fan out to all partitions. Consumers are charged by the broker instead. */
-  boolean mayFanOut() {
+  public boolean mayFanOut() {
     return this == MONITOR_OWN_TOPICS
         || this == MONITOR_TOPIC
         || this == READ_TOPIC
@@ -116,12 +116,12 @@ public enum Access {
   }
 
   /** Whether the caller must be allowed to use the query's topic. */
-  boolean isForTopic() {
+  public boolean isForTopic() {
     return ofTopic;
   }
 
   /** Whether permitted requests are also audited. */
-  boolean isAudited() {
+  public boolean isAudited() {
     return role == Role.MANAGE || (role == Role.ADMIN && this != IMPORT && this != BACKUP);
   }
 }
