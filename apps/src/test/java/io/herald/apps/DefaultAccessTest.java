@@ -11,6 +11,7 @@ import io.herald.broker.auth.TokenProof;
 import io.herald.config.Endpoint;
 import io.herald.config.Program;
 import io.herald.config.SettingsLoader;
+import io.herald.http.operation.ChannelOperations;
 import io.herald.node.Node;
 import io.herald.node.RunningNode;
 import io.herald.node.StandaloneServer;
@@ -344,8 +345,9 @@ class DefaultAccessTest {
   void aCommandReadsTheTokenByItself(String scope) throws Exception {
     var command = CommandLine.populateCommand(new AnyCommand(), "--server=" + first.http());
     var seek = "/channel/seek?topic=orders&channel=billing&to=beginning&dry_run=true" + scope;
-    var target = new RequestTarget(seek, Map.of("Forwarded", "for=unknown"));
-    assertThat(command.node.client().change(target).findValue("replayed").asInt()).isOne();
+    var target =
+        new RequestTarget(ChannelOperations.SEEK, seek, Map.of("Forwarded", "for=unknown"));
+    assertThat(command.node.client().call(target).findValue("replayed").asInt()).isOne();
   }
 
   @Test

@@ -4,6 +4,7 @@ import io.herald.http.cluster.ClusterCounters;
 import io.herald.http.cluster.Nodes;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.cluster.Sender;
+import io.herald.http.operation.MessageOperations;
 import io.herald.http.response.MemberResponse;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.ChannelSum;
@@ -118,7 +119,8 @@ record Finder(Nodes nodes, Sender visitor, ClusterCounters snapshot, List<Member
   }
 
   private CompletionStage<List<Place>> message(String topic, String id) {
-    String target = "/message/trace?body=none&topic=" + Paths.encode(topic) + "&id=" + id;
+    String target =
+        MessageOperations.TRACE.target("body=none&topic=" + Paths.encode(topic) + "&id=" + id);
     Place place =
         new Place("message", id + " in " + topic, "messages/" + Paths.encode(topic) + "/" + id);
     return nodes

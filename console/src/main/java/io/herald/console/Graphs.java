@@ -7,6 +7,7 @@ import io.herald.broker.auth.Caller;
 import io.herald.http.cluster.Nodes;
 import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Sender;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.TopicSum;
@@ -78,7 +79,7 @@ final class Graphs {
   CompletionStage<MetricsSeries> history(
       Optional<Node> one, Sender user, QueryParameters query, String parameters) {
     String span = query.find("span").orElse("hour");
-    String target = "/stats/history?span=" + Paths.encode(span) + parameters;
+    String target = MonitorOperations.HISTORY.target("span=" + Paths.encode(span) + parameters);
     List<Node> heralds =
         one.map(List::of).orElseGet(nodes::all).stream().filter(Node::isHerald).toList();
     boolean isWhole = one.isEmpty() && !heralds.isEmpty() && nodes.hidden().isEmpty();

@@ -8,6 +8,7 @@ import io.herald.http.cluster.Nodes;
 import io.herald.http.cluster.Nodes.Gathered;
 import io.herald.http.cluster.Sender;
 import io.herald.http.diagnosis.ChannelWarning;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.ClusterResponse;
 import java.time.Duration;
 import java.time.Instant;
@@ -67,7 +68,11 @@ final class HealthMonitor {
               nodes.heralds(),
               node ->
                   nodes.ask(
-                      node, user.detached(), "GET", "/verify?idle=false", Timeouts.CLIENT_REQUEST))
+                      node,
+                      user.detached(),
+                      "GET",
+                      MonitorOperations.VERIFY.target("idle=false"),
+                      Timeouts.CLIENT_REQUEST))
           .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
     }
     return last.unbalanced().stream().filter(user::maySee).toList();

@@ -10,6 +10,10 @@ import io.herald.http.cluster.Nodes.Gathered;
 import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.cluster.Sender;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.MessageOperations;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MessageResponse;
@@ -30,6 +34,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BinaryOperator;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /** The views that show messages, from all nodes that have a topic. */
@@ -74,7 +80,7 @@ record MessageViews(Nodes nodes) {
   private CompletionStage<Messages> newest(Node node, Sender user, String topic, long limit) {
     String named = "topic=" + Paths.encode(topic);
     return nodes
-        .get(node, user, "/topic/describe?" + named)
+        .get(node, user, TopicOperations.DESCRIBE.target(named))
         .thenCompose(
             description -> {
               Map<String, Long> nextOffsets = new HashMap<>();
@@ -91,7 +97,8 @@ record MessageViews(Nodes nodes) {
                           it ->
                               it.path("first_offset").asLong() >= it.path("next_offset").asLong());
               // One request for all partitions, because each request reserves memory.
-              String target = "/message/search?" + named + "&order=newest&limit=" + limit;
+              String target =
+                  MessageOperations.SEARCH.target(named + "&order=newest&limit=" + limit);
               return isEmpty
                   ? CompletableFuture.completedFuture(
                       new Messages(List.of(), nextOffsets, List.of()))
@@ -102,23 +109,19 @@ record MessageViews(Nodes nodes) {
   }
 
   /** A page of search results from all nodes, newest first; see {@link Found}. */
-  record Matches(List<MessageResponse> messages, Optional<Instant> nextTo, List<Problem> problems) {
-    static Matches of(Gathered<JsonNode> gathered) {
-      Found all =
-          gathered.answers().values().stream()
-              .map(json -> HeraldJson.MAPPER.convertValue(json, Found.class))
-              .reduce((sum, more) -> sum.plusNewest(more, PAGE))
-              .orElseThrow(() -> new HttpError(404, "TOPIC_NOT_FOUND"));
-      return new Matches(all.messages(), all.nextTo(), gathered.problems());
-    }
-  }
+  record Matches(
+      List<MessageResponse> messages, Optional<Instant> nextTo, List<Problem> problems) {}
 
   CompletionStage<Matches> search(Sender user, QueryParameters query) {
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String target = "/message/search?order=newest&limit=" + PAGE + "&" + user.rawQuery();
-    return nodes
-        .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
-        .thenApply(gathered -> Matches.of(gathered.orThrow()));
+    return scan(
+            user,
+            MessageOperations.SEARCH,
+            node -> "order=newest&limit=" + PAGE + "&" + user.rawQuery())
+        .thenApply(
+            all -> {
+              Found found = sum(all, Found.class, (sum, more) -> sum.plusNewest(more, PAGE));
+              return new Matches(found.messages(), found.nextTo(), all.problems());
+            });
   }
 
   /**
@@ -137,7 +140,7 @@ record MessageViews(Nodes nodes) {
       List<Problem> problems) {}
 
   CompletionStage<Publishers> publishers(Sender user, String topic) {
-    String target = "/topic/publishers?topic=" + Paths.encode(topic);
+    String target = TopicOperations.PUBLISHERS.target("topic=" + Paths.encode(topic));
     return nodes
         .get(nodes.receivers(topic), user, target)
         .thenApply(
@@ -197,7 +200,7 @@ record MessageViews(Nodes nodes) {
   CompletionStage<JsonNode> message(Sender user, QueryParameters query) {
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String ofNode = Changes.without(user.rawQuery(), "span"); // the page adds it to every view
-    return nodes.first(nodes.of(topic), user, "/message/trace?" + ofNode);
+    return nodes.first(nodes.of(topic), user, MessageOperations.TRACE.target(ofNode));
   }
 
   /**
@@ -214,70 +217,69 @@ record MessageViews(Nodes nodes) {
    * has each node's name and its position, as space-separated {@code NAME/NUMBERS}.
    */
   CompletionStage<Peeked> peek(Sender user, QueryParameters query) {
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
     String filters = Changes.without(Changes.without(user.rawQuery(), "skip"), "limit");
-    String target =
-        "/channel/peek?" + filters + "&limit=" + query.number("limit", 1, PAGE, PAGE) + "&skip=";
+    String page = filters + "&limit=" + query.number("limit", 1, PAGE, PAGE) + "&skip=";
     String skip = query.find("skip").orElse("");
     Map<String, String> places = new HashMap<>();
     for (String place : skip.split(" ", -1)) {
       int slash = place.lastIndexOf('/');
       places.put(place.substring(0, Math.max(0, slash)), place.substring(slash + 1));
     }
-    return nodes
-        .gather(
+    return scan(
             user,
-            nodes.heralds(topic),
-            node -> scan(node, user, target + Paths.encode(places.getOrDefault(node.name(), "0"))))
-        .thenApply(gathered -> page(skip, gathered.orThrow()));
+            MessageOperations.PEEK,
+            node -> page + Paths.encode(places.getOrDefault(node.name(), "0")))
+        .thenApply(gathered -> page(skip, gathered));
   }
 
   /** A channel's dead letters on all nodes, counted by reason. */
   record Reasons(@JsonUnwrapped DeadLetterReasons counts, List<Problem> problems) {}
 
   CompletionStage<Reasons> reasons(Sender user, QueryParameters query) {
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String target = "/channel/dead/reasons?" + user.rawQuery();
-    return nodes
-        .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
+    return scan(user, ChannelOperations.DEAD_REASONS, node -> user.rawQuery())
         .thenApply(
-            gathered ->
+            all ->
                 new Reasons(
-                    gathered.orThrow().answers().values().stream()
-                        .map(json -> HeraldJson.MAPPER.convertValue(json, DeadLetterReasons.class))
-                        .reduce(DeadLetterReasons::plus)
-                        .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
-                    gathered.problems()));
+                    sum(all, DeadLetterReasons.class, DeadLetterReasons::plus), all.problems()));
   }
 
   /** An ordered channel's busiest keys on all nodes. */
   record Keys(@JsonUnwrapped ChannelKeys listed, List<Problem> problems) {}
 
   CompletionStage<Keys> keys(Sender user, QueryParameters query) {
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    String target = "/channel/keys?" + user.rawQuery() + "&limit=" + KEYS;
-    return nodes
-        .gather(user, nodes.heralds(topic), node -> scan(node, user, target))
+    return scan(user, ChannelOperations.KEYS, node -> user.rawQuery() + "&limit=" + KEYS)
         .thenApply(
-            gathered ->
-                new Keys(
-                    gathered.orThrow().answers().entrySet().stream()
-                        .map(each -> keys(each.getKey(), each.getValue()))
-                        .reduce((sum, more) -> sum.plus(more, KEYS))
-                        .orElseThrow(() -> new HttpError(404, "CHANNEL_NOT_FOUND")),
-                    gathered.problems()));
+            all -> {
+              all.answers().forEach((node, listed) -> listed.path("keys").forEach(node::mark));
+              ChannelKeys keys = sum(all, ChannelKeys.class, (sum, more) -> sum.plus(more, KEYS));
+              return new Keys(keys, all.problems());
+            });
   }
 
-  private static ChannelKeys keys(Node node, JsonNode listed) {
-    listed.path("keys").forEach(key -> ((ObjectNode) key).put("node", node.name()));
-    return HeraldJson.MAPPER.convertValue(listed, ChannelKeys.class);
+  /** Adds up the responses. There are none if only nsqds have the topic. */
+  private static <T> T sum(Gathered<JsonNode> all, Class<T> type, BinaryOperator<T> plus) {
+    return all.answers().values().stream()
+        .map(json -> HeraldJson.MAPPER.convertValue(json, type))
+        .reduce(plus)
+        .orElseThrow(
+            () ->
+                new HttpError(404, type == Found.class ? "TOPIC_NOT_FOUND" : "CHANNEL_NOT_FOUND"));
   }
 
-  /** Sends a query that may read many messages, and therefore has a longer timeout. */
-  private CompletionStage<JsonNode> scan(Node node, Sender user, String target) {
+  /** Asks the topic's nodes a query that may read many messages, and so has a longer timeout. */
+  private CompletionStage<Gathered<JsonNode>> scan(
+      Sender user, Operation operation, Function<Node, String> query) {
+    List<Node> asked = nodes.heralds(user.query().require("topic", "MISSING_ARG_TOPIC"));
+    Function<Node, String> target = query.andThen(operation::target);
     return nodes
-        .ask(node, user, "GET", target, Timeouts.CLIENT_REQUEST)
-        .thenApply(reply -> reply.orThrow().json());
+        .gather(
+            user,
+            asked,
+            node ->
+                nodes
+                    .ask(node, user, "GET", target.apply(node), Timeouts.CLIENT_REQUEST)
+                    .thenApply(reply -> reply.orThrow().json()))
+        .thenApply(Gathered::orThrow);
   }
 
   private static Peeked page(String skip, Gathered<JsonNode> gathered) {

@@ -16,6 +16,7 @@ import io.herald.http.cluster.Nodes.Gathered;
 import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.cluster.Sender;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ConnectionList;
 import io.herald.http.response.GroupResponse;
@@ -147,7 +148,10 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
             node ->
                 node.isHerald()
                     ? nodes.get(
-                        node, user, "/connections?contains=" + contains(node, filter) + topic)
+                        node,
+                        user,
+                        MonitorOperations.CONNECTIONS.target(
+                            "contains=" + contains(node, filter) + topic))
                     : CompletableFuture.<JsonNode>failedStage(AllNodes.onlyStatistics()))
         .thenApply(nodes::withAbsent)
         .thenApply(
@@ -186,7 +190,7 @@ record NodeViews(Nodes nodes, ClusterState state, Graphs graphs) {
     String filter = Views.filter(query);
     long offset = query.number("offset", 0, Integer.MAX_VALUE, 0);
     return nodes
-        .get(nodes.heralds(), user, "/audit")
+        .get(nodes.heralds(), user, MonitorOperations.AUDIT.path)
         .thenApply(gathered -> audit(gathered.orThrow(), filter, offset));
   }
 

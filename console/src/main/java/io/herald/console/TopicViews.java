@@ -14,6 +14,9 @@ import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.cluster.Sender;
 import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import io.herald.http.stats.ChannelSum;
@@ -150,11 +153,11 @@ record TopicViews(Nodes nodes, ClusterState state, Graphs graphs, MessageViews m
   /** Builds a topic's page data, including its newest messages if {@code messages=N} is set. */
   CompletionStage<TopicPage> topic(Sender user, QueryParameters query) {
     String name = query.require("topic", "MISSING_ARG_TOPIC");
-    String topic = "?topic=" + Paths.encode(name);
+    String topic = "topic=" + Paths.encode(name);
     CompletionStage<MetricsSeries> history =
         graphs.history(Optional.empty(), user, query, "&topic=" + Paths.encode(name));
     CompletionStage<Gathered<JsonNode>> described =
-        nodes.get(nodes.heralds(name), user, "/topic/describe" + topic);
+        nodes.get(nodes.heralds(name), user, TopicOperations.DESCRIBE.target(topic));
     CompletionStage<Optional<Messages>> messages =
         user.mayRead() && query.find("messages").isPresent()
             ? messageViews
@@ -286,18 +289,10 @@ record TopicViews(Nodes nodes, ClusterState state, Graphs graphs, MessageViews m
     return isDescending ? ascending.reversed() : ascending;
   }
 
-  /** The response of each node that has a topic; they can differ between independent nodes. */
-  record ByNode(Map<String, JsonNode> nodes, List<Problem> problems) {}
-
-  static String configPath(QueryParameters query) {
-    return query.find("channel").isPresent() ? "/channel/config?" : "/topic/config?";
-  }
-
-  CompletionStage<ByNode> ofEachNode(Sender user, QueryParameters query, String path) {
-    String topic = query.require("topic", "MISSING_ARG_TOPIC");
-    return nodes
-        .get(nodes.heralds(topic), user, path + user.rawQuery())
-        .thenApply(gathered -> new ByNode(gathered.orThrow().byName(), gathered.problems()));
+  static Operation settings(QueryParameters query) {
+    return query.find("channel").isPresent()
+        ? ChannelOperations.SETTINGS
+        : TopicOperations.SETTINGS;
   }
 
   /** Whether a node that responds has the topic or channel. */
@@ -308,7 +303,7 @@ record TopicViews(Nodes nodes, ClusterState state, Graphs graphs, MessageViews m
     String topic = query.require("topic", "MISSING_ARG_TOPIC");
     Optional<String> channel = query.find("channel");
     return nodes
-        .get(nodes.heralds(topic), user, configPath(query) + user.rawQuery())
+        .get(nodes.heralds(topic), user, settings(query).target(user.rawQuery()))
         .thenCombine(
             state.snapshot(user),
             (ofHeralds, snapshot) -> {

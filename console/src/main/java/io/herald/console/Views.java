@@ -2,6 +2,7 @@ package io.herald.console;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.auth.Role;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
@@ -12,6 +13,9 @@ import io.herald.http.cluster.ClusterState;
 import io.herald.http.cluster.Nodes;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.cluster.Sender;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.ScheduleOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HttpError;
 import io.herald.http.response.MemberResponse;
@@ -88,12 +92,10 @@ final class Views {
       case "reasons" -> reading(messageViews::reasons);
       case "keys" -> reading(messageViews::keys);
       case "publishers" -> reading(topicViews::publishers);
-      case "config" ->
-          (user, query) -> topicViews.ofEachNode(user, query, TopicViews.configPath(query));
-      case "undo" -> (user, query) -> topicViews.ofEachNode(user, query, "/topic/undo?");
+      case "config" -> (user, query) -> ofEachNode(TopicViews.settings(query)).answer(user, query);
+      case "undo" -> ofEachNode(TopicOperations.UNDO);
       case "exists" -> topicViews::exists;
-      case "schedules" ->
-          reading((user, query) -> topicViews.ofEachNode(user, query, "/topic/schedule?"));
+      case "schedules" -> ofEachNode(ScheduleOperations.LIST);
       case "nodes" -> nodeViews::list;
       case "node" -> nodeViews::node;
       case "connections" -> nodeViews::connections;
@@ -101,6 +103,21 @@ final class Views {
       case "find" -> topicViews::find;
       default -> throw new HttpError(404, "NOT_FOUND");
     };
+  }
+
+  private record ByNode(Map<String, JsonNode> nodes, List<Problem> problems) {}
+
+  /** A query's response from each node that has the topic, since independent nodes can differ. */
+  private View ofEachNode(Operation operation) {
+    View view =
+        (user, query) ->
+            nodes
+                .get(
+                    nodes.heralds(query.require("topic", "MISSING_ARG_TOPIC")),
+                    user,
+                    operation.target(user.rawQuery()))
+                .thenApply(all -> new ByNode(all.orThrow().byName(), all.problems()));
+    return operation.access.role() == Role.READ ? reading(view) : view;
   }
 
   /** The text by which a list is filtered, in lowercase. */

@@ -14,6 +14,7 @@ import io.herald.broker.stats.Count;
 import io.herald.common.text.TimeText;
 import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.operation.ChannelOperations;
 import io.herald.http.response.ResponseBodies.ChannelCreated;
 import io.herald.http.response.ResponseBodies.ChannelKeys;
 import io.herald.http.response.ResponseBodies.Moved;
@@ -124,7 +125,7 @@ public final class ChannelCommand extends CommandGroup {
     Subject subject = channel.subject();
     if (from == null) {
       int before = node.nodesWith(subject);
-      NodeResponses created = node.change(subject.to("create"));
+      NodeResponses created = node.call(subject.at(ChannelOperations.CREATE));
       boolean existed = before == created.byNode().size();
       node.report(out, subject, created, "created", existed ? "already exists" : "");
       return;
@@ -137,7 +138,7 @@ public final class ChannelCommand extends CommandGroup {
             consent.isGiven(),
             "create",
             subject,
-            subject.to("create"),
+            subject.at(ChannelOperations.CREATE),
             request -> position(node, request, "from", start)),
         ChannelCreated.class,
         ChannelCreated::plus,
@@ -160,7 +161,7 @@ public final class ChannelCommand extends CommandGroup {
   private NodeResponses position(NodeOptions node, RequestTarget target, String name, String place)
       throws NodeException {
     try {
-      return node.change(target.with(name, place));
+      return node.call(target.with(name, place));
     } catch (NodeException failure) {
       if (!failure.isBeforeOldest()) {
         throw failure;
@@ -171,7 +172,7 @@ public final class ChannelCommand extends CommandGroup {
             .getErr()
             .println("herald: the topic has no messages that old; starting at the oldest one");
       }
-      return node.change(target.with(name, "beginning"));
+      return node.call(target.with(name, "beginning"));
     }
   }
 
@@ -196,7 +197,8 @@ public final class ChannelCommand extends CommandGroup {
           boolean dryRun,
       @Mixin Confirmation.Consent consent)
       throws NodeException {
-    RequestTarget target = channel.subject().at("/channel/seek").with("partition", partition);
+    RequestTarget target =
+        channel.subject().at(ChannelOperations.SEEK).with("partition", partition);
     String place = node.position("--to", to);
     NodeResponses moved = position(node, target.with("dry_run", true), "to", place);
     String warning = rewindWarning(moved);
@@ -293,7 +295,7 @@ public final class ChannelCommand extends CommandGroup {
         limit >= 1 && limit <= ListKeys.LIMIT_MAX, "--limit=" + limit + ": must be 1 to 100");
     node.print(
         out,
-        node.ask(channel.subject().to("keys").with("limit", limit)),
+        node.call(channel.subject().at(ChannelOperations.KEYS).with("limit", limit)),
         ChannelKeys.class,
         (sum, more) -> sum.plus(more, limit),
         KeyText::lines);
@@ -316,8 +318,12 @@ public final class ChannelCommand extends CommandGroup {
       throws NodeException {
     node.require(retry != skip, "specify either --retry or --skip");
     RequestTarget target =
-        channel.subject().to("unblock").with("action", retry ? "retry" : "skip").with("id", id);
-    node.print(out, node.change(target), Unblocked.class, Unblocked::plus, KeyText::lines);
+        channel
+            .subject()
+            .at(ChannelOperations.UNBLOCK)
+            .with("action", retry ? "retry" : "skip")
+            .with("id", id);
+    node.print(out, node.call(target), Unblocked.class, Unblocked::plus, KeyText::lines);
   }
 
   @Command(name = "config", description = "Show or change a channel's settings.")

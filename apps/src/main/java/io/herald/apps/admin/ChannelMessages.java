@@ -8,6 +8,7 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.PeekChannel;
+import io.herald.http.operation.MessageOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MessageResponse;
 import java.io.PrintStream;
@@ -48,11 +49,11 @@ final class ChannelMessages {
     node.require(limit >= 1 && limit <= LIMIT_MAX, "--limit=" + limit + ": must be 1 to 1000");
     RequestTarget first =
         filter
-            .addTo(channel.to("peek"))
+            .addTo(channel.at(MessageOperations.PEEK))
             .with("state", state)
             .with("limit", limit)
             .with("body", node.isJson() ? "full" : null);
-    NodeResponses responses = node.ask(first);
+    NodeResponses responses = node.call(first);
     List<JsonNode> messages = new ArrayList<>();
     List<JsonNode> unreadable = new ArrayList<>();
     long total = 0;
@@ -66,7 +67,7 @@ final class ChannelMessages {
           && unreadable.size() < LIMIT_MAX
           && page.path("more").asBoolean()) {
         RequestTarget next = first.with("skip", page.path("next").asText());
-        page = node.ask(next, each.getKey()).byNode().values().iterator().next();
+        page = node.call(next, each.getKey()).byNode().values().iterator().next();
         page.path("messages").forEach(messages::add);
         page.path("unreadable").forEach(unreadable::add);
       }

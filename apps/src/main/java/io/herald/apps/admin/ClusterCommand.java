@@ -8,6 +8,8 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.common.text.Printable;
+import io.herald.http.operation.ClusterOperations;
+import io.herald.http.operation.NodeOperations;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.ResponseBodies.RemovalProgress;
 import java.io.PrintStream;
@@ -47,7 +49,7 @@ public final class ClusterCommand extends CommandGroup {
       @Mixin HttpOptions node, @Option(names = "--json", description = "Print JSON.") boolean json)
       throws NodeException {
     NodeClient client = node.client();
-    JsonNode answer = client.get(RequestTarget.of("/cluster"));
+    JsonNode answer = client.callQuickly(RequestTarget.of(ClusterOperations.STATUS));
     ClusterResponse cluster = client.read(answer, ClusterResponse.class);
     List<String> problems = cluster.alerts();
     if (problems.isEmpty()) {
@@ -70,7 +72,7 @@ public final class ClusterCommand extends CommandGroup {
   private static List<String> unreadiness(NodeClient client, ClusterResponse cluster)
       throws NodeException {
     try {
-      var unused = client.get(RequestTarget.of("/ready").with("access", "w"));
+      var unused = client.callQuickly(RequestTarget.of(NodeOperations.READY).with("access", "w"));
       return List.of();
     } catch (NodeException failure) {
       if (!failure.isUnavailable()) {
@@ -90,7 +92,7 @@ public final class ClusterCommand extends CommandGroup {
             + " A site is a replicated cluster, or one node with the embedded store."
       })
   void freeze(@Mixin HttpOptions server) throws NodeException {
-    repeatWhilePending(server.client(), RequestTarget.of("/cluster/freeze"));
+    repeatWhilePending(server.client(), RequestTarget.of(ClusterOperations.FREEZE));
     out.println("The site is frozen. To resume, run herald cluster unfreeze.");
   }
 
@@ -102,7 +104,8 @@ public final class ClusterCommand extends CommandGroup {
       throws NodeException {
     try {
       repeatWhilePending(
-          server.client(), RequestTarget.of("/cluster/unfreeze").with("confirm", isConfirmed));
+          server.client(),
+          RequestTarget.of(ClusterOperations.UNFREEZE).with("confirm", isConfirmed));
     } catch (NodeException failure) {
       throw suggestingYes(failure);
     }
@@ -138,8 +141,8 @@ public final class ClusterCommand extends CommandGroup {
     server.require(server.server().servers().size() == 1, "--server: name only the node to drain");
     try {
       var unused =
-          client.change(
-              RequestTarget.of("/cluster/drain")
+          client.call(
+              RequestTarget.of(ClusterOperations.DRAIN)
                   .with("until", untilEmpty ? "empty" : null)
                   .with("confirm", isConfirmed ? true : null));
     } catch (NodeException failure) {
@@ -153,7 +156,7 @@ public final class ClusterCommand extends CommandGroup {
     String shown = "";
     while (true) {
       try {
-        var unused = client.change(target);
+        var unused = client.call(target);
         return;
       } catch (NodeException failure) {
         if (!failure.isPending()) {
@@ -190,7 +193,8 @@ public final class ClusterCommand extends CommandGroup {
     NodeClient client = server.client();
     if (cancels) {
       for (String node : nodes) {
-        var unused = client.change(RequestTarget.of("/cluster/removal/cancel").with("node", node));
+        var unused =
+            client.call(RequestTarget.of(ClusterOperations.CANCEL_REMOVAL).with("node", node));
         out.println(node + " stays in the cluster.");
       }
       return;
@@ -249,8 +253,8 @@ public final class ClusterCommand extends CommandGroup {
 
   private static RemovalProgress requestRemoval(NodeClient client, String node)
       throws NodeException {
-    RequestTarget target = RequestTarget.of("/cluster/remove").with("node", node);
-    return client.read(client.change(target), RemovalProgress.class);
+    RequestTarget target = RequestTarget.of(ClusterOperations.REMOVE).with("node", node);
+    return client.read(client.call(target), RemovalProgress.class);
   }
 
   private static String describe(String node, RemovalProgress progress) {
@@ -274,8 +278,9 @@ public final class ClusterCommand extends CommandGroup {
       return last;
     }
     try {
-      RequestTarget target = RequestTarget.of("/cluster/removal").with("disk", last.disk().get());
-      return client.read(client.get(target), RemovalProgress.class);
+      RequestTarget target =
+          RequestTarget.of(ClusterOperations.REMOVAL).with("disk", last.disk().get());
+      return client.read(client.callQuickly(target), RemovalProgress.class);
     } catch (NodeException failure) {
       if (failure.isUnavailable() || failure.isOutcomeUnknown()) {
         return new RemovalProgress(

@@ -7,6 +7,7 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.Human;
 import io.herald.apps.text.TextTable;
 import io.herald.cluster.membership.RecoveryReport;
+import io.herald.http.operation.ClusterOperations;
 import java.io.PrintStream;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -82,10 +83,10 @@ public final class ClusterRecoverCommand implements Callable<Integer> {
         dataPath == null && !acceptsDamage, "--data-path and --accept-damage need --standalone");
     NodeClient client = server.client();
     RequestTarget target =
-        RequestTarget.of("/cluster/recover")
+        RequestTarget.of(ClusterOperations.RECOVER)
             .with("lost", String.join(",", lost))
             .with("execute", executes);
-    RecoveryReport report = client.read(client.change(target), RecoveryReport.class);
+    RecoveryReport report = client.read(client.call(target), RecoveryReport.class);
     for (RecoveryReport.Group group : report.groups()) {
       print(outcome(group));
       group.topics().forEach(topic -> out.println("  " + topic));

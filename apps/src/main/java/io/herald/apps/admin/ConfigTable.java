@@ -7,6 +7,8 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.common.text.JsonPath;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.ResponseBodies.Config;
 import java.io.PrintStream;
 import java.util.List;
@@ -34,14 +36,17 @@ final class ConfigTable {
       Confirmation confirmation,
       Confirmation.Consent consent)
       throws NodeException {
-    RequestTarget target = subject.to("config");
-    Confirmation.Sender sender =
-        change ->
-            confirmation.change(
-                spec, consent.isGiven(), "configure", subject, change, node::change);
     boolean isListing = changes == null || changes.isEmpty();
     NodeResponses responses =
-        isListing ? node.ask(target) : sender.send(changing(target, changes, spec));
+        isListing
+            ? node.call(subject.at(TopicOperations.SETTINGS, ChannelOperations.SETTINGS))
+            : confirmation.change(
+                spec,
+                consent.isGiven(),
+                "configure",
+                subject,
+                changing(subject, changes, spec),
+                node::call);
     node.print(
         out,
         responses,
@@ -73,9 +78,8 @@ final class ConfigTable {
         .only("SETTING=NAME", "VALUE", "EFFECTIVE", "SOURCE");
   }
 
-  private static RequestTarget changing(
-      RequestTarget target, List<String> changes, CommandSpec spec) {
-    RequestTarget changing = target;
+  private static RequestTarget changing(Subject subject, List<String> changes, CommandSpec spec) {
+    RequestTarget changing = subject.at(TopicOperations.CONFIGURE, ChannelOperations.CONFIGURE);
     for (String change : changes) {
       int equals = change.indexOf('=');
       if (equals < 1) {

@@ -7,6 +7,7 @@ import io.herald.apps.api.Subject;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.seek.Undo;
 import io.herald.common.text.Terminal;
+import io.herald.http.operation.TopicOperations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -107,7 +108,7 @@ public final class Confirmation {
   /** Says whether, for how long and how the action can be undone. */
   private static String undo(String action, Subject subject, NodeOptions node) {
     try {
-      NodeResponses responses = node.ask(subject.at("/topic/undo").with("action", action));
+      NodeResponses responses = node.call(subject.at(TopicOperations.UNDO).with("action", action));
       String known = DiscardPolicy.ofNodes(responses.texts("undo")).orElse(Undo.UNKNOWN);
       return responses.isComplete() ? known : known + "; on the other nodes, " + Undo.UNKNOWN;
     } catch (NodeException unknown) {

@@ -4,6 +4,7 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.TextTable;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.ConnectionList;
 import io.herald.http.response.ConnectionList.Connection;
 import io.herald.http.response.ConnectionList.ConnectionTraffic;
@@ -48,8 +49,8 @@ public final class ConnectionCommand extends CommandGroup {
       throws NodeException {
     int max = Objects.requireNonNullElse(limit, ConnectionList.LIMIT_DEFAULT);
     NodeResponses found =
-        node.ask(
-            RequestTarget.of("/connections")
+        node.call(
+            RequestTarget.of(MonitorOperations.CONNECTIONS)
                 .with("topic", topic)
                 .with("contains", text)
                 .with("limit", max));
@@ -68,7 +69,7 @@ public final class ConnectionCommand extends CommandGroup {
       throws NodeException {
     // Only one node has the connection, so missing responses from others do not matter.
     Connection closed =
-        node.change(RequestTarget.of("/connection/close").with("id", id))
+        node.call(RequestTarget.of(MonitorOperations.CLOSE_CONNECTION).with("id", id))
             .read(Connection.class)
             .get(0);
     node.print(

@@ -3,6 +3,7 @@ package io.herald.apps.admin;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
+import io.herald.http.operation.ChannelOperations;
 import io.herald.http.response.ResponseBodies.DeadLetterReasons;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -44,7 +45,7 @@ public final class DeadLettersCommand implements Callable<Integer> {
     if (byReason) {
       node.print(
           out,
-          node.ask(filter.addTo(subject.at("/channel/dead/reasons"))),
+          node.call(filter.addTo(subject.at(ChannelOperations.DEAD_REASONS))),
           DeadLetterReasons.class,
           DeadLetterReasons::plus,
           this::lines);

@@ -3,6 +3,8 @@ package io.herald.apps.admin;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.Subject;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.PublishOperations;
 import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +62,7 @@ public final class MessageCommand extends CommandGroup {
   }
 
   private void cancelId(NodeOptions node, Subject subject, String id) throws NodeException {
-    NodeResponses done = node.change(subject.at("/channel/cancel").with("id", id));
+    NodeResponses done = node.call(subject.at(ChannelOperations.CANCEL).with("id", id));
     node.print( // only one node has the message
         out,
         done.byNode().values().iterator().next(),
@@ -68,7 +70,7 @@ public final class MessageCommand extends CommandGroup {
   }
 
   private void cancelKey(NodeOptions node, Subject topic, String key) throws NodeException {
-    NodeResponses done = node.change(topic.at("/message/cancel").with("key", key));
+    NodeResponses done = node.call(topic.at(PublishOperations.CANCEL).with("key", key));
     node.print(
         out,
         done.byNode().values().iterator().next(),

@@ -7,6 +7,8 @@ import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.common.text.Printable;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import java.io.PrintStream;
 import java.util.LinkedHashMap;
@@ -28,39 +30,25 @@ public final class NodeOptions extends HttpOptions {
   @Option(names = "--json", description = "Print JSON.")
   private boolean json;
 
-  /** Queries all affected nodes, or only this one with {@code --this-node}. */
-  public NodeResponses ask(RequestTarget target) throws NodeException {
+  /** Sends a request to all affected nodes, or only to this one with {@code --this-node}. */
+  public NodeResponses call(RequestTarget target) throws NodeException {
+    return call(target, new byte[0]);
+  }
+
+  NodeResponses call(RequestTarget target, byte[] body) throws NodeException {
     NodeClient client = client();
-    return new NodeResponses(client, client.search(forAll(target)));
+    return new NodeResponses(
+        client, client.call(thisNode ? target : target.with("cluster", "true"), body));
   }
 
-  /** Queries only one node; {@code name} comes from {@link NodeResponses#byNode}. */
-  NodeResponses ask(RequestTarget target, String name) throws NodeException {
-    return ask(thisNode ? target : target.with("node", name));
-  }
-
-  /** Applies a change on all affected nodes, or only on this one with {@code --this-node}. */
-  NodeResponses change(RequestTarget target) throws NodeException {
-    return change(target, new byte[0]);
-  }
-
-  NodeResponses change(RequestTarget target, byte[] body) throws NodeException {
-    NodeClient client = client();
-    return new NodeResponses(client, client.change(forAll(target), body));
-  }
-
-  /** Applies a change on only one node; {@code name} comes from {@link NodeResponses#byNode}. */
-  NodeResponses change(RequestTarget target, String name) throws NodeException {
-    return change(thisNode ? target : target.with("node", name));
+  /** Sends a request to only one node; {@code name} comes from {@link NodeResponses#byNode}. */
+  NodeResponses call(RequestTarget target, String name) throws NodeException {
+    return call(thisNode ? target : target.with("node", name));
   }
 
   /** An independent node accepts a schedule only from a user who has chosen that node. */
   RequestTarget forSchedules(RequestTarget target) {
     return target.with("this_node", thisNode ? true : null);
-  }
-
-  private RequestTarget forAll(RequestTarget target) {
-    return thisNode ? target : target.with("cluster", "true");
   }
 
   void print(PrintStream out, Object answer, List<String> lines) {
@@ -112,10 +100,13 @@ public final class NodeOptions extends HttpOptions {
   }
 
   void pause(PrintStream out, Subject subject, boolean paused) throws NodeException {
-    String verb = paused ? "pause" : "unpause";
+    RequestTarget target =
+        paused
+            ? subject.at(TopicOperations.PAUSE, ChannelOperations.PAUSE)
+            : subject.at(TopicOperations.UNPAUSE, ChannelOperations.UNPAUSE);
     boolean wasSo = Traffic.read(this, subject, null).isPausedEverywhere(subject, paused);
     String state = paused ? "is already paused" : "is not paused";
-    report(out, subject, change(subject.to(verb)), verb + "d", wasSo ? state : "");
+    report(out, subject, call(target), paused ? "paused" : "unpaused", wasSo ? state : "");
   }
 
   void empty(PrintStream out, Subject subject) throws NodeException {
@@ -126,8 +117,10 @@ public final class NodeOptions extends HttpOptions {
             && before.unfinished(subject) == 0;
     String state = wasEmpty ? "has no unfinished messages" : "";
     RequestTarget target =
-        subject.to("empty").with("channels", subject.channel().isEmpty() ? true : null);
-    report(out, subject, change(target), "emptied", state);
+        subject
+            .at(TopicOperations.EMPTY, ChannelOperations.EMPTY)
+            .with("channels", subject.channel().isEmpty() ? true : null);
+    report(out, subject, call(target), "emptied", state);
   }
 
   /** Empties a topic, but not its channels. */
@@ -140,7 +133,7 @@ public final class NodeOptions extends HttpOptions {
               ? "has no unfinished messages"
               : "has messages only in its channels; add --channels to empty them";
     }
-    report(out, topic, change(topic.to("empty")), "emptied", state);
+    report(out, topic, call(topic.at(TopicOperations.EMPTY)), "emptied", state);
   }
 
   /**
@@ -154,7 +147,11 @@ public final class NodeOptions extends HttpOptions {
     } catch (NodeException unreadable) {
       existed = true; // try the deletion even if the existence check failed
     }
-    NodeResponses responses = change(subject.to("delete")); // clears stale lookup entries too
+    NodeResponses responses =
+        call(
+            subject.at(
+                TopicOperations.DELETE,
+                ChannelOperations.DELETE)); // clears stale lookup entries too
     if (!existed) {
       throw missing(subject);
     }
@@ -164,7 +161,7 @@ public final class NodeOptions extends HttpOptions {
   /** The number of nodes that report the topic or channel, or {@link #UNKNOWN}. */
   int nodesWith(Subject subject) throws NodeException {
     try {
-      return ask(subject.to("config")).byNode().size();
+      return call(subject.at(TopicOperations.SETTINGS, ChannelOperations.SETTINGS)).byNode().size();
     } catch (NodeException failure) {
       // A permanent error is expected from an nsqd, which has no config endpoint.
       if (failure.isNotFound() || failure.isPermanent() || failure.isOnSilentNode()) {

@@ -9,6 +9,7 @@ import io.herald.apps.api.Subject;
 import io.herald.broker.stats.Count;
 import io.herald.http.diagnosis.ChannelPart;
 import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.StatsReading;
 import java.time.Instant;
@@ -31,7 +32,8 @@ final class NodeStats {
 
   static NodeStats of(NodeOptions node, Subject subject) throws NodeException {
     NodeResponses responses =
-        node.ask(subject.at("/stats").with("format", "json").with("include_mem", false));
+        node.call(
+            subject.at(MonitorOperations.STATS).with("format", "json").with("include_mem", false));
     for (ChannelSum sum : responses.sums()) {
       if (sum.isSelectedBy(subject.topic(), subject.channel())) {
         return new NodeStats(responses, sum);

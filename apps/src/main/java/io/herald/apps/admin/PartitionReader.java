@@ -6,6 +6,8 @@ import io.herald.apps.api.NodeException;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.client.TopicReader.Stored;
+import io.herald.http.operation.MessageOperations;
+import io.herald.http.operation.Operation;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.Found;
 import java.nio.ByteBuffer;
@@ -89,8 +91,8 @@ final class PartitionReader {
     return ready.remove();
   }
 
-  private RequestTarget at(String path) {
-    return topic.at(path).with("partition", source.index()).with("from", "offset:" + next);
+  private RequestTarget at(Operation operation) {
+    return topic.at(operation).with("partition", source.index()).with("from", "offset:" + next);
   }
 
   private void readBulk() throws NodeException {
@@ -98,7 +100,7 @@ final class PartitionReader {
       return;
     }
     ByteBuffer frames =
-        ByteBuffer.wrap(node.client().bytes(at("/message/read").with("keys", true)));
+        ByteBuffer.wrap(node.client().bytes(at(MessageOperations.READ).with("keys", true)));
     int share = BULK_BYTES_MAX / source.partitions();
     while (frames.hasRemaining() && frames.position() + bulk.size() * MESSAGE_BYTES < share) {
       Stored message = Stored.decode(frames);
@@ -112,8 +114,8 @@ final class PartitionReader {
   /** Returns whether it has advanced. */
   private boolean searchGap() throws NodeException {
     long limit = Math.min(Math.max(10, SEARCHED_MAX / source.partitions()), gapEnd - next);
-    RequestTarget target = at("/message/search").with("limit", limit).with("body", "full");
-    Found found = node.ask(target, source.node()).read(Found.class).get(0);
+    RequestTarget target = at(MessageOperations.SEARCH).with("limit", limit).with("body", "full");
+    Found found = node.call(target, source.node()).read(Found.class).get(0);
     for (MessageResponse message : found.messages()) {
       if (message.offset() < gapEnd) {
         ready.add(stored(message));

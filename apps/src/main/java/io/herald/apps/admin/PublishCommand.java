@@ -11,6 +11,7 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.common.text.TextFile;
+import io.herald.http.operation.PublishOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
 import io.herald.tools.pipe.PartOptions;
@@ -155,7 +156,7 @@ public final class PublishCommand implements Callable<Integer> {
     node.require(
         message.at == null || message.delay == null, "--at and --delay exclude each other");
     node.require(!message.replaces || message.key != null, "--replace needs --key");
-    RequestTarget target = target(body == null ? "/mpub?binary=true" : "/pub");
+    RequestTarget target = target();
     try {
       if (body == null) {
         publishLines(target);
@@ -175,11 +176,12 @@ public final class PublishCommand implements Callable<Integer> {
     return 0;
   }
 
-  private RequestTarget target(String path) {
+  private RequestTarget target() {
     RequestTarget target =
         topic
             .subject()
-            .at(path)
+            .at(body == null ? PublishOperations.MPUB : PublishOperations.PUB)
+            .with("binary", body == null ? true : null)
             .with("key", message.key)
             .with("once", message.once)
             .with("at", message.at == null ? null : dueTime(message.at))

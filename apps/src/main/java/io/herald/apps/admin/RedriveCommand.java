@@ -6,6 +6,8 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.MessageOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Peek;
 import io.herald.http.response.ResponseBodies.Redriven;
@@ -63,7 +65,7 @@ public final class RedriveCommand implements Callable<Integer> {
     if (limit != null && limit < 1) {
       throw new ParameterException(spec.commandLine(), "--limit=" + limit + ": must be 1 or more");
     }
-    NodeResponses nodes = node.ask(channel.subject().at("/channel/config"));
+    NodeResponses nodes = node.call(channel.subject().at(ChannelOperations.SETTINGS));
     long wanted = limit == null ? Long.MAX_VALUE : limit;
     long redriven = 0;
     long left = 0;
@@ -73,7 +75,7 @@ public final class RedriveCommand implements Callable<Integer> {
       if (redriven < wanted) {
         long end = dryRun ? wanted : Math.min(wanted, redriven + Math.max(1, total(nodeName)));
         do {
-          last = node.change(round(end - redriven), nodeName).read(Redriven.class).get(0);
+          last = node.call(round(end - redriven), nodeName).read(Redriven.class).get(0);
           redriven += last.outcome().redriven();
         } while (last.outcome().more() && redriven < end && !dryRun);
         left += last.outcome().left();
@@ -96,8 +98,8 @@ public final class RedriveCommand implements Callable<Integer> {
   /** The number of unfinished messages in a node's dead-letter topic. */
   private long total(String nodeName) throws NodeException {
     RequestTarget peek =
-        channel.subject().at("/channel/peek").with("state", "dead").with("limit", 1);
-    return node.ask(peek, nodeName).read(Peek.class).get(0).total();
+        channel.subject().at(MessageOperations.PEEK).with("state", "dead").with("limit", 1);
+    return node.call(peek, nodeName).read(Peek.class).get(0).total();
   }
 
   /**
@@ -107,7 +109,7 @@ public final class RedriveCommand implements Callable<Integer> {
   private RequestTarget round(long wanted) {
     long most = Math.min(wanted, dryRun ? 10 * ROUND_MAX : ROUND_MAX);
     return filter
-        .addTo(channel.subject().at("/channel/redrive"))
+        .addTo(channel.subject().at(ChannelOperations.REDRIVE))
         .with("limit", most)
         .with("dry_run", dryRun);
   }

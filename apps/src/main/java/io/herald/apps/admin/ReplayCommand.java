@@ -8,6 +8,7 @@ import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SelectForReplay.Omitted;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.retry.Retries;
+import io.herald.http.operation.ChannelOperations;
 import io.herald.http.response.Replayed;
 import java.io.PrintStream;
 import java.util.ArrayList;
@@ -90,10 +91,10 @@ public final class ReplayCommand implements Callable<Integer> {
     once = once == null ? UUID.randomUUID().toString() : once;
     RequestTarget target =
         filter
-            .addTo(channel.subject().to("replay"), from, node)
+            .addTo(channel.subject().at(ChannelOperations.REPLAY), from, node)
             .with("once", once)
             .with("dry_run", dryRun);
-    NodeResponses nodes = node.ask(channel.subject().to("config"));
+    NodeResponses nodes = node.call(channel.subject().at(ChannelOperations.SETTINGS));
     List<String> names = List.copyOf(nodes.byNode().keySet());
     boolean areSeveral = names.size() > 1;
     node.require(
@@ -134,7 +135,7 @@ public final class ReplayCommand implements Callable<Integer> {
 
   /** The key makes a retry safe. */
   private Replayed send(RequestTarget page) throws NodeException {
-    return retries.run(() -> node.change(page)).read(Replayed.class).get(0);
+    return retries.run(() -> node.call(page)).read(Replayed.class).get(0);
   }
 
   private NodeException interrupted(

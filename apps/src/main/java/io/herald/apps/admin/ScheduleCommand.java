@@ -8,6 +8,8 @@ import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.ScheduleOperations;
 import io.herald.http.response.ScheduleList;
 import io.herald.http.response.ScheduleList.Entry;
 import java.io.PrintStream;
@@ -38,8 +40,8 @@ public final class ScheduleCommand extends CommandGroup {
     @Parameters(index = "1", paramLabel = "NAME", description = "The schedule.")
     private String name;
 
-    RequestTarget to(String action) {
-      return topic.subject().to(action).with("name", name);
+    RequestTarget at(Operation operation) {
+      return topic.subject().at(operation).with("name", name);
     }
 
     @Override
@@ -73,8 +75,9 @@ public final class ScheduleCommand extends CommandGroup {
           String body)
       throws NodeException {
     RequestTarget target =
-        node.forSchedules(schedule.to("schedule").with("cron", cron).with("zone", zone));
-    NodeResponses responses = node.change(target, body.getBytes(UTF_8));
+        node.forSchedules(
+            schedule.at(ScheduleOperations.SET).with("cron", cron).with("zone", zone));
+    NodeResponses responses = node.call(target, body.getBytes(UTF_8));
     ScheduleList set = responses.read(ScheduleList.class).get(0);
     Entry entry = set.schedules().get(0);
     String next = entry.nextAt() == null ? "" : "; it runs next at " + local(entry, entry.nextAt());
@@ -84,7 +87,7 @@ public final class ScheduleCommand extends CommandGroup {
 
   @Command(name = "list", description = "List a topic's schedules with their next and last times.")
   void list(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    NodeResponses responses = node.ask(topic.subject().to("schedule"));
+    NodeResponses responses = node.call(topic.subject().at(ScheduleOperations.LIST));
     List<Entry> all = new ArrayList<>();
     for (Map.Entry<String, JsonNode> each : responses.byNode().entrySet()) {
       String name = responses.byNode().size() > 1 ? each.getKey() : null;
@@ -119,14 +122,14 @@ public final class ScheduleCommand extends CommandGroup {
 
   @Command(name = "delete", description = "Delete a schedule. Its published messages stay.")
   void delete(@Mixin NodeOptions node, @Mixin Named schedule) throws NodeException {
-    NodeResponses done = node.change(schedule.to("schedule/delete"));
+    NodeResponses done = node.call(schedule.at(ScheduleOperations.DELETE));
     node.print(out, done.byNode().values().iterator().next(), List.of("deleted " + schedule));
     done.requireAll();
   }
 
   @Command(name = "run", description = "Publish a schedule's message now, and print its ID.")
   void publish(@Mixin NodeOptions node, @Mixin Named schedule) throws NodeException {
-    NodeResponses done = node.change(schedule.to("schedule/run"));
+    NodeResponses done = node.call(schedule.at(ScheduleOperations.RUN));
     for (JsonNode each : done.byNode().values()) {
       node.print(out, each, List.of(each.path("id").asText()));
     }

@@ -7,6 +7,7 @@ import io.herald.apps.text.TextTable;
 import io.herald.broker.inspect.SearchMessages.SearchedRange;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.broker.seek.SeekTarget;
+import io.herald.http.operation.MessageOperations;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.ResponseBodies.Found;
 import java.io.PrintStream;
@@ -71,7 +72,7 @@ public final class SearchCommand implements Callable<Integer> {
   public Integer call() throws NodeException {
     node.print(
         out,
-        node.ask(target()),
+        node.call(target()),
         Found.class,
         (sum, more) -> order.equals("newest") ? sum.plusNewest(more, limit) : sum.plus(more),
         this::lines);
@@ -80,7 +81,7 @@ public final class SearchCommand implements Callable<Integer> {
 
   private RequestTarget target() {
     return filter
-        .addTo(Subject.topic(spec, topic).at("/message/search"), from, node)
+        .addTo(Subject.topic(spec, topic).at(MessageOperations.SEARCH), from, node)
         .with("contains", text)
         .with("order", order)
         .with("limit", limit)

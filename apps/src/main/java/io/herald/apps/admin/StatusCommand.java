@@ -18,6 +18,7 @@ import io.herald.broker.stats.UnreadableTopic;
 import io.herald.http.diagnosis.ChannelState;
 import io.herald.http.diagnosis.ChannelWarning;
 import io.herald.http.diagnosis.Diagnosis;
+import io.herald.http.operation.ClusterOperations;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.DiskUsage;
 import io.herald.http.response.MemberResponse;
@@ -121,7 +122,9 @@ public final class StatusCommand implements Callable<Integer> {
     NodeClient client = node.client();
     try {
       return Optional.of(
-          client.read(client.get(RequestTarget.of("/cluster")), ClusterResponse.class));
+          client.read(
+              client.callQuickly(RequestTarget.of(ClusterOperations.STATUS)),
+              ClusterResponse.class));
     } catch (NodeException failure) {
       if (failure.isPermanent()) {
         return Optional.empty();

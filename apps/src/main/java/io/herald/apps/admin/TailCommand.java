@@ -14,6 +14,7 @@ import io.herald.client.TopicReader.Stored;
 import io.herald.common.text.Printable;
 import io.herald.common.text.Terminal;
 import io.herald.common.text.TimeText;
+import io.herald.http.operation.LookupOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MessageResponse;
 import io.herald.protocol.name.ChannelName;
@@ -155,9 +156,12 @@ public final class TailCommand implements Callable<Integer> {
 
   private void consume(Subject subject) throws NodeException, InterruptedException {
     // Check the address and the token first, because the consumer would retry forever.
-    var unused = node.client().get(RequestTarget.of("/nodes"));
+    var unused = node.client().callQuickly(RequestTarget.of(LookupOperations.NODES));
     try { // Check access to the topic too, because the consumer would retry forever.
-      unused = node.client().get(RequestTarget.of("/lookup").with("topic", subject.topic()));
+      unused =
+          node.client()
+              .callQuickly(
+                  RequestTarget.of(LookupOperations.LOOKUP).with("topic", subject.topic()));
     } catch (NodeException failure) {
       if (failure.isPermanent()) {
         throw failure;

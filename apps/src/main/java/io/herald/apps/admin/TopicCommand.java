@@ -16,6 +16,7 @@ import io.herald.broker.inspect.DescribePartition.TopicOrder;
 import io.herald.broker.inspect.SkipLost.LostMessages;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.config.TopicSettings.WhenFull;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.ResponseBodies.Declared;
 import io.herald.http.response.ResponseBodies.LostSkipped;
 import io.herald.http.response.ResponseBodies.TopicDescription;
@@ -103,11 +104,11 @@ public final class TopicCommand extends CommandGroup {
     }
     RequestTarget target =
         subject
-            .at("/topic/create")
+            .at(TopicOperations.CREATE)
             .with("partition_num", partitions == 0 ? null : partitions)
             .with("ordered", ordered ? "true" : null);
     int before = partitions(node.client(), subject);
-    node.client().change(target);
+    node.client().call(target);
     // If the topic did not exist, read its partition count again: another client may have
     // created it meanwhile with a different count.
     int actual = before > 0 || partitions == 0 ? before : partitions(node.client(), subject);
@@ -123,7 +124,7 @@ public final class TopicCommand extends CommandGroup {
   /** The number of partitions; 0 if the node does not have the topic or cannot describe it. */
   private static int partitions(NodeClient client, Subject topic) throws NodeException {
     try {
-      return partitions(client.search(topic.to("describe")));
+      return partitions(client.call(topic.at(TopicOperations.DESCRIBE)));
     } catch (NodeException failure) {
       if (failure.isNotFound() || failure.isPermanent()) {
         return 0;
@@ -184,7 +185,7 @@ public final class TopicCommand extends CommandGroup {
       Confirmation.Consent consent)
       throws NodeException {
     byte[] body = wanted.toString().getBytes(StandardCharsets.UTF_8);
-    RequestTarget request = subject.to("apply").with("dry_run", dryRun ? true : null);
+    RequestTarget request = subject.at(TopicOperations.APPLY).with("dry_run", dryRun ? true : null);
     NodeResponses responses;
     try {
       responses =
@@ -194,7 +195,7 @@ public final class TopicCommand extends CommandGroup {
               "configure",
               subject,
               wanted.has("schedules") ? node.forSchedules(request) : request,
-              target -> node.change(target, body));
+              target -> node.call(target, body));
     } catch (NodeException | ParameterException failure) {
       throw new NodeException(subject + ": " + failure.getMessage(), failure);
     }
@@ -239,12 +240,12 @@ public final class TopicCommand extends CommandGroup {
       throws NodeException {
     Subject subject = topic.subject();
     boolean hasThem =
-        node.ask(subject.to("describe")).byNode().values().stream()
+        node.call(subject.at(TopicOperations.DESCRIBE)).byNode().values().stream()
             .allMatch(described -> partitions(described) == partitions);
     NodeResponses responses =
-        node.change(
+        node.call(
             subject
-                .to("partition/expand")
+                .at(TopicOperations.EXPAND)
                 .with("partition_num", partitions)
                 .with("remap-keys", remapsKeys ? "true" : null));
     String state = "already has " + TextTable.count(partitions, "partition");
@@ -267,13 +268,13 @@ public final class TopicCommand extends CommandGroup {
       name = "describe",
       description = "Show what a topic has stored and how far its channels lag.")
   void describe(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    NodeResponses described = node.ask(topic.subject().at("/topic/describe"));
+    NodeResponses described = node.call(topic.subject().at(TopicOperations.DESCRIBE));
     node.print(out, described, TopicDescription.class, TopicDescription::plus, TopicCommand::lines);
   }
 
   @Command(name = "publishers", description = "Show a topic's busiest publishers.")
   void publishers(@Mixin NodeOptions node, @Mixin Subject.OfTopic topic) throws NodeException {
-    NodeResponses found = node.ask(topic.subject().at("/topic/publishers"));
+    NodeResponses found = node.call(topic.subject().at(TopicOperations.PUBLISHERS));
     node.print(out, found, TopicPublishers.class, TopicPublishers::plus, PublisherTable::lines);
   }
 
@@ -341,9 +342,12 @@ public final class TopicCommand extends CommandGroup {
       throws NodeException {
     Subject subject = topic.subject();
     RequestTarget target =
-        subject.to("skip-lost").with("dry_run", dryRun).with("archive_lost", isArchiveLost);
+        subject
+            .at(TopicOperations.SKIP_LOST)
+            .with("dry_run", dryRun)
+            .with("archive_lost", isArchiveLost);
     NodeResponses skipped =
-        confirmation.change(spec, consent.isGiven(), "skip-lost", subject, target, node::change);
+        confirmation.change(spec, consent.isGiven(), "skip-lost", subject, target, node::call);
     node.print(out, skipped, LostSkipped.class, LostSkipped::plus, TopicCommand::lines);
   }
 

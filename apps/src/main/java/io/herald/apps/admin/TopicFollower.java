@@ -8,6 +8,8 @@ import io.herald.apps.api.Subject;
 import io.herald.broker.inspect.DescribePartition.PartitionContents;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.client.TopicReader.Stored;
+import io.herald.http.operation.MessageOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.ResponseBodies.Found;
 import io.herald.http.response.ResponseBodies.TopicDescription;
 import java.util.ArrayList;
@@ -57,8 +59,8 @@ final class TopicFollower {
 
   /** Starts at a position, in any form that a search accepts. */
   void startAt(String position) throws NodeException {
-    RequestTarget target = topic.at("/message/search").with("from", position);
-    for (Found found : node.ask(target.with("limit", 1).with("body", "none")).read(Found.class)) {
+    RequestTarget target = topic.at(MessageOperations.SEARCH).with("from", position);
+    for (Found found : node.call(target.with("limit", 1).with("body", "none")).read(Found.class)) {
       for (var row : found.lookedAt()) {
         readers.put(
             new PartitionName(row.node(), row.partition()), readerAt(row.answer().fromOffset()));
@@ -67,7 +69,7 @@ final class TopicFollower {
   }
 
   private NodeResponses describe() throws NodeException {
-    return node.ask(topic.at("/topic/describe"));
+    return node.call(topic.at(TopicOperations.DESCRIBE));
   }
 
   private static List<Row<PartitionContents>> partitions(List<TopicDescription> descriptions) {

@@ -9,6 +9,7 @@ import io.herald.apps.api.Subject;
 import io.herald.apps.text.Human;
 import io.herald.apps.text.TextTable;
 import io.herald.common.text.Printable;
+import io.herald.http.operation.MessageOperations;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
 import io.herald.http.response.MessageResponse.MessageState;
@@ -49,8 +50,8 @@ public final class TraceCommand implements Callable<Integer> {
 
   @Override
   public Integer call() throws NodeException {
-    RequestTarget target = Subject.topic(spec, topic).at("/message/trace").with("id", id);
-    NodeResponses found = node.ask(target);
+    RequestTarget target = Subject.topic(spec, topic).at(MessageOperations.TRACE).with("id", id);
+    NodeResponses found = node.call(target);
     node.print( // a message ID exists on only one node, so there is nothing to merge
         out, found, Trace.class, (trace, same) -> trace, TraceCommand::lines);
     return 0;

@@ -6,6 +6,7 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.broker.stats.Count;
 import io.herald.http.diagnosis.ChannelPart;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.DiskUsage;
 import io.herald.http.stats.ChannelSum;
 import io.herald.http.stats.StatsReading;
@@ -110,10 +111,13 @@ final class Traffic {
    * before} is the previous reading, or null.
    */
   static Traffic read(NodeOptions node, Subject subject, Traffic before) throws NodeException {
-    RequestTarget target = subject == null ? RequestTarget.of("/stats") : subject.at("/stats");
+    RequestTarget target =
+        subject == null
+            ? RequestTarget.of(MonitorOperations.STATS)
+            : subject.at(MonitorOperations.STATS);
     long nanos = System.nanoTime();
     NodeResponses responses =
-        node.ask(
+        node.call(
             target
                 .with("format", "json")
                 .with("include_mem", false)

@@ -47,7 +47,8 @@ final class ErrorResponse {
     } else if (sentence.isEmpty() || code.matches("NOT_FOUND|METHOD_NOT_ALLOWED")) {
       problem =
           "%s returned %d for %s%s"
-              .formatted(node, status, target.path(), sentence.isEmpty() ? "" : ": " + sentence);
+              .formatted(
+                  node, status, target.operation().path, sentence.isEmpty() ? "" : ": " + sentence);
       problem += status == 404 || status == 405 ? portHint(node) : "";
     } else {
       boolean isAboutRequest = List.of(400, 404, 409, 413).contains(status);

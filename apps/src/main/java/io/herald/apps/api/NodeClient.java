@@ -8,6 +8,8 @@ import io.herald.client.Secret;
 import io.herald.client.TlsFiles;
 import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.http.UrlDialer;
+import io.herald.http.operation.ClusterOperations;
+import io.herald.http.operation.NodeOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
 import io.herald.tools.pipe.HostPort;
@@ -107,8 +109,23 @@ public final class NodeClient {
     return node() + " is not the HTTP API of a Herald node" + ErrorResponse.portHint(node());
   }
 
-  public JsonNode get(RequestTarget target) throws NodeException {
-    return json(send(target, "GET", new byte[0], TIMEOUT));
+  /** Sends a request that a healthy node answers within a few seconds. */
+  public JsonNode callQuickly(RequestTarget target) throws NodeException {
+    return json(send(target, new byte[0], TIMEOUT));
+  }
+
+  /** Sends a request that may be slow, or involve several nodes. */
+  public JsonNode call(RequestTarget target) throws NodeException {
+    return call(target, new byte[0]);
+  }
+
+  public JsonNode call(RequestTarget target, byte[] body) throws NodeException {
+    return json(send(target, body, Timeouts.CLIENT_REQUEST));
+  }
+
+  /** Like {@link #call}, for a binary response. */
+  public byte[] bytes(RequestTarget target) throws NodeException {
+    return send(target, new byte[0], Timeouts.CLIENT_REQUEST);
   }
 
   private JsonNode json(byte[] body) throws NodeException {
@@ -129,29 +146,6 @@ public final class NodeClient {
               + " command that matches the node's version",
           notTheSame);
     }
-  }
-
-  /** Sends a GET with a longer timeout, for a query that is slow or involves several nodes. */
-  public JsonNode search(RequestTarget target) throws NodeException {
-    return json(bytes(target));
-  }
-
-  /** Like {@link #search}, for a binary response. */
-  public byte[] bytes(RequestTarget target) throws NodeException {
-    return send(target, "GET", new byte[0], Timeouts.CLIENT_REQUEST);
-  }
-
-  public JsonNode change(RequestTarget target) throws NodeException {
-    return change(target, new byte[0]);
-  }
-
-  /** Sends a POST that a healthy node answers within a few seconds. */
-  public JsonNode changeQuickly(RequestTarget target) throws NodeException {
-    return json(send(target, "POST", new byte[0], TIMEOUT));
-  }
-
-  public JsonNode change(RequestTarget target, byte[] body) throws NodeException {
-    return json(send(target, "POST", body, Timeouts.CLIENT_REQUEST));
   }
 
   /** The result of a publish; {@code id} is the first message's, or NONE from an nsqd. */
@@ -213,7 +207,7 @@ public final class NodeClient {
 
   private Published attemptPublish(RequestTarget target, byte[] body) throws NodeException {
     try {
-      HttpURLConnection response = request(target, "POST", body, Timeouts.CLIENT_REQUEST);
+      HttpURLConnection response = request(target, body, Timeouts.CLIENT_REQUEST);
       if (!new String(answer(response.getInputStream()), StandardCharsets.UTF_8).equals("OK")) {
         throw new NodeException(notHerald());
       }
@@ -226,23 +220,15 @@ public final class NodeClient {
     }
   }
 
-  /** Opens a streamed response; reading throws an IOException if it is truncated. */
-  public InputStream open(RequestTarget target) throws NodeException {
-    return open(target, Optional.empty(), STREAM_TIMEOUT);
-  }
-
   /**
-   * Like {@link #open(RequestTarget)}.
+   * Opens a streamed response; reading throws an IOException if it is truncated.
    *
-   * @param body present for a POST that changes nothing
    * @param silenceMax how long the node may send nothing
    */
-  public InputStream open(RequestTarget target, Optional<byte[]> body, Duration silenceMax)
+  public InputStream open(RequestTarget target, byte[] body, Duration silenceMax)
       throws NodeException {
     try {
-      return request(
-              target, body.isPresent() ? "POST" : "GET", body.orElse(new byte[0]), silenceMax)
-          .getInputStream();
+      return request(target, body, silenceMax).getInputStream();
     } catch (IOException failure) {
       throw new NodeException(problem(failure), failure);
     }
@@ -254,10 +240,9 @@ public final class NodeClient {
   }
 
   /** After a temporary failure, the caller's retry goes to another node of a shared store. */
-  private byte[] send(RequestTarget target, String method, byte[] body, Duration timeout)
-      throws NodeException {
+  private byte[] send(RequestTarget target, byte[] body, Duration timeout) throws NodeException {
     try {
-      return sendOnce(target, method, body, timeout);
+      return sendOnce(target, body, timeout);
     } catch (NodeException failure) {
       int failed = current;
       if (nodes.size() > 1
@@ -271,10 +256,10 @@ public final class NodeClient {
     }
   }
 
-  private byte[] sendOnce(RequestTarget target, String method, byte[] body, Duration timeout)
+  private byte[] sendOnce(RequestTarget target, byte[] body, Duration timeout)
       throws NodeException {
     try {
-      return answer(request(target, method, body, timeout).getInputStream());
+      return answer(request(target, body, timeout).getInputStream());
     } catch (IOException failure) {
       throw new NodeException(problem(failure), failure);
     }
@@ -287,7 +272,7 @@ public final class NodeClient {
     try {
       if (sharesStore == null) {
         JsonNode cluster =
-            json(sendOnce(RequestTarget.of("/cluster"), "GET", new byte[0], TIMEOUT));
+            json(sendOnce(RequestTarget.of(ClusterOperations.STATUS), new byte[0], TIMEOUT));
         sharesStore = !cluster.path("leader").asText().isEmpty();
       }
       return sharesStore;
@@ -296,21 +281,20 @@ public final class NodeClient {
     }
   }
 
-  private HttpURLConnection request(
-      RequestTarget target, String method, byte[] body, Duration timeout)
+  private HttpURLConnection request(RequestTarget target, byte[] body, Duration timeout)
       throws IOException, NodeException {
     if (nodes.size() > 1 && !hasResponded) {
       // A node that hangs still accepts connections, and a POST that it has received may not be
       // repeated.
-      connect(RequestTarget.of("/ping"), "GET", TIMEOUT).disconnect();
+      connect(RequestTarget.of(NodeOperations.PING), TIMEOUT).disconnect();
     }
-    HttpURLConnection request = transmit(target, method, body, timeout);
+    HttpURLConnection request = transmit(target, body, timeout);
     String challenge = request.getHeaderField(TokenProof.HEADER);
     if (challenge != null && token.isEmpty()) { // the node has rejected the request
       proof = TokenProof.answer(challenge, node().host(), node().port());
       if (!proof.isEmpty()) {
         request.disconnect();
-        request = transmit(target, method, body, timeout);
+        request = transmit(target, body, timeout);
       }
     }
     int status = request.getResponseCode(); // -1 if it is not HTTP
@@ -332,10 +316,10 @@ public final class NodeClient {
     return request;
   }
 
-  private HttpURLConnection transmit(
-      RequestTarget target, String method, byte[] body, Duration timeout) throws IOException {
-    HttpURLConnection request = connect(target, method, timeout);
-    if (method.equals("POST")) {
+  private HttpURLConnection transmit(RequestTarget target, byte[] body, Duration timeout)
+      throws IOException {
+    HttpURLConnection request = connect(target, timeout);
+    if (request.getDoOutput()) {
       try (OutputStream out = request.getOutputStream()) {
         out.write(body);
       }
@@ -348,8 +332,7 @@ public final class NodeClient {
    * Connects to the first reachable node, starting with the one used last. Trying another node
    * cannot apply a change twice, because a POST is sent only after this method returns.
    */
-  private HttpURLConnection connect(RequestTarget target, String method, Duration timeout)
-      throws IOException {
+  private HttpURLConnection connect(RequestTarget target, Duration timeout) throws IOException {
     for (int tried = 1; ; tried++) {
       try {
         return UrlDialer.exchange(
@@ -357,7 +340,7 @@ public final class NodeClient {
             tls.map(context -> context.current().getSocketFactory()).orElse(null),
             request -> {
               target.headers().forEach(request::setRequestProperty);
-              return connect(request, method, timeout);
+              return connect(request, target.operation().method, timeout);
             });
       } catch (IOException unreachable) {
         if (tried == nodes.size()) {

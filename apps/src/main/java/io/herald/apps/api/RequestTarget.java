@@ -2,6 +2,7 @@ package io.herald.apps.api;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.herald.http.operation.Operation;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.util.HashMap;
@@ -9,10 +10,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** The path, the query and the special headers of a request. */
-public record RequestTarget(String text, Map<String, String> headers) {
-  public static RequestTarget of(String path) {
-    return new RequestTarget(path, Map.of());
+/** A request for an operation, with its path and query as text, and its special headers. */
+public record RequestTarget(Operation operation, String text, Map<String, String> headers) {
+  public static RequestTarget of(Operation operation) {
+    return new RequestTarget(operation, operation.path, Map.of());
   }
 
   /** Adds a parameter, unless its value is null. */
@@ -20,21 +21,15 @@ public record RequestTarget(String text, Map<String, String> headers) {
     if (value == null) {
       return this;
     }
-    String separator = text.indexOf('?') < 0 ? "?" : "&";
-    return new RequestTarget(
-        text
-            + separator
-            + URLEncoder.encode(name, UTF_8)
-            + "="
-            + URLEncoder.encode(value.toString(), UTF_8),
-        headers);
+    String pair = URLEncoder.encode(name, UTF_8) + "=" + URLEncoder.encode(value.toString(), UTF_8);
+    return new RequestTarget(operation, text + (text.contains("?") ? "&" : "?") + pair, headers);
   }
 
   /** Adds a header. A node ignores one that it does not know, unlike a parameter. */
   public RequestTarget withHeader(String name, String value) {
     Map<String, String> all = new HashMap<>(headers);
     all.put(name, value);
-    return new RequestTarget(text, Map.copyOf(all));
+    return new RequestTarget(operation, text, Map.copyOf(all));
   }
 
   public RequestTarget withEach(String name, List<String> values) {
@@ -43,10 +38,6 @@ public record RequestTarget(String text, Map<String, String> headers) {
       all = all.with(name, value);
     }
     return all;
-  }
-
-  String path() {
-    return text.split("\\?", 2)[0];
   }
 
   /** The decoded values of a parameter. */

@@ -4,6 +4,7 @@ import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_EMPTY;
 import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import io.herald.http.operation.Operation;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -94,14 +95,14 @@ public record Subject(String topic, String channel) {
   }
 
   /** A request with this topic and channel in its query. */
-  public RequestTarget at(String path) {
-    RequestTarget ofTopic = RequestTarget.of(path).with("topic", topic);
+  public RequestTarget at(Operation operation) {
+    RequestTarget ofTopic = RequestTarget.of(operation).with("topic", topic);
     return channel.isEmpty() ? ofTopic : ofTopic.with("channel", channel);
   }
 
-  /** A request to the topic's or the channel's endpoint for an action such as {@code pause}. */
-  public RequestTarget to(String action) {
-    return at((channel.isEmpty() ? "/topic/" : "/channel/") + action);
+  /** The same for an action that has one operation for topics, and one for channels. */
+  public RequestTarget at(Operation ofTopic, Operation ofChannel) {
+    return at(channel.isEmpty() ? ofTopic : ofChannel);
   }
 
   public String name() {

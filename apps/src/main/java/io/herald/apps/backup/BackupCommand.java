@@ -8,6 +8,7 @@ import io.herald.common.file.FileStatus;
 import io.herald.common.file.FileSupport;
 import io.herald.common.file.IoCallable;
 import io.herald.common.format.LaterFormatException;
+import io.herald.http.operation.BackupOperations;
 import io.herald.persistence.backup.BackupStream;
 import io.herald.persistence.backup.ContinuousBackup;
 import io.herald.persistence.backup.Destination;
@@ -285,7 +286,7 @@ public final class BackupCommand implements Callable<Integer> {
 
   private PointCheck.Result download(RemoteSite from, OutputStream copy, Optional<String> site)
       throws IOException {
-    RequestTarget request = RequestTarget.of("/backup").withEach("topic", topics);
+    RequestTarget request = RequestTarget.of(BackupOperations.DOWNLOAD).withEach("topic", topics);
     try (InputStream backup = from.open(request)) {
       var stream = new BackupStream(new BufferedInputStream(new TeeInputStream(backup, copy)));
       if (site.filter(earlier -> !earlier.equals(stream.site())).isPresent()) {

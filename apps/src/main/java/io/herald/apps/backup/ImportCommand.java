@@ -11,6 +11,8 @@ import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.common.file.FileStatus;
+import io.herald.http.operation.BackupOperations;
+import io.herald.http.operation.Operation;
 import io.herald.node.nsqd.ImportConflict;
 import io.herald.node.nsqd.ImportTarget;
 import io.herald.node.nsqd.Inventory;
@@ -158,29 +160,34 @@ public final class ImportCommand implements Callable<Integer> {
     @Override
     public StoreInfo describe() throws IOException {
       return send(
-          () -> client.read(client.get(RequestTarget.of("/import/store")), StoreInfo.class));
+          () ->
+              client.read(
+                  client.callQuickly(RequestTarget.of(BackupOperations.IMPORT_STORE)),
+                  StoreInfo.class));
     }
 
     @Override
     public Status status(Target target) throws IOException {
-      return send(() -> client.read(client.search(of("status", target)), Status.class));
+      return send(
+          () -> client.read(client.call(of(BackupOperations.IMPORT_STATUS, target)), Status.class));
     }
 
     @Override
     public void declare(String siteId, Target target, boolean pauses) throws IOException {
-      RequestTarget request = of("declare", target).with("site_id", siteId);
-      send(() -> client.change(request.with("pause", pauses)));
+      RequestTarget request = of(BackupOperations.IMPORT_DECLARE, target).with("site_id", siteId);
+      send(() -> client.call(request.with("pause", pauses)));
     }
 
     @Override
     public void append(String siteId, Target target, String key, ImportBatch batch)
         throws IOException {
-      RequestTarget request = of("messages", target).with("site_id", siteId).with("once", key);
-      send(() -> client.change(request, batch.encode()));
+      RequestTarget request =
+          of(BackupOperations.IMPORT_MESSAGES, target).with("site_id", siteId).with("once", key);
+      send(() -> client.call(request, batch.encode()));
     }
 
-    private static RequestTarget of(String action, Target target) {
-      return RequestTarget.of("/import/" + action)
+    private static RequestTarget of(Operation operation, Target target) {
+      return RequestTarget.of(operation)
           .with("topic", target.topic())
           .with("channel", target.channel().orElse(null));
     }

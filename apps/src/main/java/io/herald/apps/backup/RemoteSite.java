@@ -6,6 +6,8 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.TextTable;
 import io.herald.common.file.FileStatus;
 import io.herald.common.text.GoDuration;
+import io.herald.http.operation.BackupOperations;
+import io.herald.http.operation.ClusterOperations;
 import io.herald.http.response.ClusterResponse;
 import io.herald.persistence.archive.OfflineArchive;
 import io.herald.persistence.backup.ContinuousBackup;
@@ -50,7 +52,10 @@ final class RemoteSite implements ContinuousBackup.Site {
   public void prepare() throws IOException {
     ClusterResponse cluster;
     try {
-      cluster = client.read(client.get(RequestTarget.of("/cluster")), ClusterResponse.class);
+      cluster =
+          client.read(
+              client.callQuickly(RequestTarget.of(ClusterOperations.STATUS)),
+              ClusterResponse.class);
     } catch (NodeException failure) {
       throw translate(failure);
     }
@@ -112,7 +117,7 @@ final class RemoteSite implements ContinuousBackup.Site {
   /** Opens a whole point. */
   InputStream open(RequestTarget request) throws IOException {
     try {
-      return client.open(request, Optional.empty(), silenceMax);
+      return client.open(request, new byte[0], silenceMax);
     } catch (NodeException failure) {
       throw translate(failure);
     }
@@ -140,12 +145,12 @@ final class RemoteSite implements ContinuousBackup.Site {
   @Override
   public Optional<InputStream> open(OptionalLong previous, List<Position> positions)
       throws IOException {
-    RequestTarget request = RequestTarget.of("/backup");
+    RequestTarget request = RequestTarget.of(BackupOperations.CONTINUE);
     if (previous.isPresent()) {
       request = request.with("after", HexFormat.of().toHexDigits(previous.getAsLong()));
     }
     try {
-      return Optional.of(client.open(request, Optional.of(Position.encode(positions)), silenceMax));
+      return Optional.of(client.open(request, Position.encode(positions), silenceMax));
     } catch (NodeException failure) {
       if (previous.isPresent() && failure.isUnknownPoint()) {
         return Optional.empty();
@@ -157,13 +162,13 @@ final class RemoteSite implements ContinuousBackup.Site {
   @Override
   public Optional<String> reportStored(long beganMillis, Duration interval) {
     timeouts = 0;
-    RequestTarget request = RequestTarget.of("/backup/stored").with("began", beganMillis);
+    RequestTarget request = RequestTarget.of(BackupOperations.RECORD).with("began", beganMillis);
     if (directoryId.isPresent()) {
       request = request.withHeader("Herald-Destination", directoryId.get());
     }
     try {
       var unused =
-          client.changeQuickly(
+          client.callQuickly(
               interval.isZero() ? request : request.with("interval", GoDuration.format(interval)));
       return Optional.empty();
     } catch (NodeException failure) {
@@ -175,7 +180,11 @@ final class RemoteSite implements ContinuousBackup.Site {
   @Override
   public FreezeState freeze(String siteId, long promotion) throws IOException {
     try {
-      String found = fencing.get(RequestTarget.of("/import/store")).path("site_id").asText();
+      String found =
+          fencing
+              .callQuickly(RequestTarget.of(BackupOperations.IMPORT_STORE))
+              .path("site_id")
+              .asText();
       if (!found.equals(siteId)) {
         String problem =
             "%s belongs to site %s instead of %s".formatted(fencing.node(), found, siteId);
@@ -183,8 +192,8 @@ final class RemoteSite implements ContinuousBackup.Site {
         throw new IOException(problem);
       }
       var unused =
-          fencing.changeQuickly(
-              RequestTarget.of("/cluster/freeze")
+          fencing.callQuickly(
+              RequestTarget.of(ClusterOperations.FREEZE)
                   .with("superseded", true)
                   .withHeader("Herald-Promotion", HexFormat.of().toHexDigits(promotion)));
       return FreezeState.FROZEN;

@@ -15,6 +15,12 @@ import io.herald.broker.request.OrderingRules;
 import io.herald.common.retry.Retries;
 import io.herald.config.RuntimeSettings;
 import io.herald.config.TopicSettings;
+import io.herald.http.operation.BackupOperations;
+import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.MessageOperations;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.ScheduleOperations;
+import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.MessageResponse;
 import io.herald.http.response.MessageResponse.ChannelPlace;
@@ -124,12 +130,13 @@ final class RestoreTarget {
   }
 
   private StoreInfo readStore() throws NodeException {
-    return client.read(client.get(RequestTarget.of("/import/store")), StoreInfo.class);
+    return client.read(
+        client.callQuickly(RequestTarget.of(BackupOperations.IMPORT_STORE)), StoreInfo.class);
   }
 
   Markers markers(TopicName topic, int partition, long segment, long event) throws NodeException {
     RequestTarget page =
-        at("/import/markers", topic)
+        at(BackupOperations.IMPORT_MARKERS, topic)
             .with("partition", partition)
             .with("segment", segment)
             .with("event", event);
@@ -142,7 +149,7 @@ final class RestoreTarget {
 
   Optional<Existing> find(TopicName topic) throws NodeException {
     try {
-      JsonNode found = retries.run(() -> client.search(at("/topic/describe", topic)));
+      JsonNode found = retries.run(() -> client.call(at(TopicOperations.DESCRIBE, topic)));
       Map<Integer, Long> tails = new TreeMap<>();
       Map<Integer, Long> bytes = new TreeMap<>();
       for (JsonNode row : found.path("partitions")) {
@@ -175,7 +182,7 @@ final class RestoreTarget {
   }
 
   Status status(TopicName topic) throws NodeException {
-    return read(at("/import/status", topic), Status.class);
+    return read(at(BackupOperations.IMPORT_STATUS, topic), Status.class);
   }
 
   /** Why an existing topic cannot keep the order of a backup's messages; empty if it can. */
@@ -198,7 +205,9 @@ final class RestoreTarget {
     // Partitions that were added without moving keys are added last, when the order is configured.
     int keyed = spec.keyPartitions();
     change(
-        at("/topic/create", topic).with("partition_num", keyed).with("ordered", spec.isOrdered()));
+        at(TopicOperations.CREATE, topic)
+            .with("partition_num", keyed)
+            .with("ordered", spec.isOrdered()));
     spreadKeys(topic, keyed);
     Map<String, Object> declaration =
         new TreeMap<>(visible(RuntimeSettings.TOPIC, wanted.config().topic()));
@@ -224,7 +233,7 @@ final class RestoreTarget {
     Existing found = require(topic);
     if (found.partitions() <= partitions && found.keyPartitions() < partitions) {
       change(
-          at("/topic/partition/expand", topic)
+          at(TopicOperations.EXPAND, topic)
               .with("partition_num", partitions)
               .with("remap-keys", true));
     }
@@ -297,7 +306,7 @@ final class RestoreTarget {
 
   void apply(TopicName topic, Map<String, ?> declaration) throws NodeException {
     byte[] body = HeraldJson.MAPPER.valueToTree(declaration).toString().getBytes(UTF_8);
-    retries.run(() -> client.change(restored(at("/topic/apply", topic)), body));
+    retries.run(() -> client.call(restored(at(TopicOperations.APPLY, topic)), body));
   }
 
   /** Lets the node accept values that an earlier release stored, and that are now rejected. */
@@ -309,29 +318,29 @@ final class RestoreTarget {
   int addSchedules(TopicName topic, TopicState backup) throws NodeException {
     Map<String, Schedule> missing = new TreeMap<>(backup.schedules());
     if (!missing.isEmpty()) {
-      JsonNode listed = retries.run(() -> client.search(at("/topic/schedule", topic)));
+      JsonNode listed = retries.run(() -> client.call(at(ScheduleOperations.LIST, topic)));
       listed.path("schedules").forEach(each -> missing.remove(each.required("name").asText()));
     }
     for (Map.Entry<String, Schedule> each : missing.entrySet()) {
       Schedule schedule = each.getValue();
       RequestTarget request =
-          at("/topic/schedule", topic)
+          at(ScheduleOperations.SET, topic)
               .with("name", each.getKey())
               .with("cron", schedule.cron())
               .with("zone", schedule.zone())
               .with("this_node", true);
-      retries.run(() -> client.change(request, schedule.body().getBytes(UTF_8)));
+      retries.run(() -> client.call(request, schedule.body().getBytes(UTF_8)));
     }
     return missing.size();
   }
 
   void pause(TopicName topic, Optional<ChannelName> channel) throws NodeException {
-    change(importing("declare", topic, channel).with("pause", true));
+    change(importing(BackupOperations.IMPORT_DECLARE, topic, channel).with("pause", true));
   }
 
   /** Creates a channel unless it exists. It starts with the next message. */
   void createChannel(TopicName topic, ChannelName channel) throws NodeException {
-    change(at("/channel/create", topic).with("channel", channel));
+    change(at(ChannelOperations.CREATE, topic).with("channel", channel));
   }
 
   /** Creates the missing channels in one step, so that all start with the same message. */
@@ -341,14 +350,15 @@ final class RestoreTarget {
 
   /** Creates a channel unless it exists. It starts with the oldest retained message. */
   void createAtOldest(TopicName topic, ChannelName channel) throws NodeException {
-    change(importing("declare", topic, Optional.of(channel)));
+    change(importing(BackupOperations.IMPORT_DECLARE, topic, Optional.of(channel)));
   }
 
   /** The settings that have been set on a topic or channel. */
   Map<String, String> settings(TopicName topic, Optional<ChannelName> channel)
       throws NodeException {
     Map<String, String> values = new TreeMap<>();
-    for (ConfigValue each : read(config(topic, channel), Config.class).settings()) {
+    Operation show = channel.isPresent() ? ChannelOperations.SETTINGS : TopicOperations.SETTINGS;
+    for (ConfigValue each : read(at(show, topic, channel), Config.class).settings()) {
       each.value().ifPresent(value -> values.put(each.name(), value));
     }
     return values;
@@ -356,18 +366,14 @@ final class RestoreTarget {
 
   void set(TopicName topic, Optional<ChannelName> channel, Map.Entry<String, String> setting)
       throws NodeException {
-    change(restored(config(topic, channel).with(setting.getKey(), setting.getValue())));
-  }
-
-  private static RequestTarget config(TopicName topic, Optional<ChannelName> channel) {
-    return at(channel.isPresent() ? "/channel/config" : "/topic/config", topic)
-        .with("channel", channel.orElse(null));
+    Operation set = channel.isPresent() ? ChannelOperations.CONFIGURE : TopicOperations.CONFIGURE;
+    change(restored(at(set, topic, channel).with(setting.getKey(), setting.getValue())));
   }
 
   /** The retained messages of a partition from an offset on, with whole bodies or with none. */
   Page page(TopicName topic, int partition, long from, boolean withBodies) throws NodeException {
     RequestTarget search =
-        at("/message/search", topic)
+        at(MessageOperations.SEARCH, topic)
             .with("partition", partition)
             .with("from", "offset:" + from)
             .with("limit", PAGE)
@@ -380,13 +386,13 @@ final class RestoreTarget {
   /** The frames of the messages for all channels, from an offset on; about 1 MiB. */
   byte[] frames(TopicName topic, int partition, long from) throws NodeException {
     RequestTarget request =
-        at("/message/read", topic)
+        at(MessageOperations.READ, topic)
             .with("partition", partition)
             .with("from", "offset:" + from)
             .with("keys", true);
     return retries.run(
         () -> {
-          try (InputStream in = client.open(request)) {
+          try (InputStream in = client.open(request, new byte[0], NodeClient.STREAM_TIMEOUT)) {
             return in.readAllBytes();
           } catch (IOException truncated) {
             throw new NodeException("reading topic " + topic + " failed: " + truncated, truncated);
@@ -396,7 +402,8 @@ final class RestoreTarget {
 
   /** The channels that never receive a message, because they started after it. */
   Set<ChannelName> startingAfter(TopicName topic, String messageId) throws NodeException {
-    RequestTarget trace = at("/message/trace", topic).with("id", messageId).with("body", "none");
+    RequestTarget trace =
+        at(MessageOperations.TRACE, topic).with("id", messageId).with("body", "none");
     return read(trace, Trace.class).channels().stream()
         .filter(each -> each.place().state().equals("before_start"))
         .map(ChannelPlace::channel)
@@ -404,7 +411,7 @@ final class RestoreTarget {
   }
 
   private <T> T read(RequestTarget request, Class<T> type) throws NodeException {
-    return client.read(retries.run(() -> client.search(request)), type);
+    return client.read(retries.run(() -> client.call(request)), type);
   }
 
   /**
@@ -420,13 +427,13 @@ final class RestoreTarget {
       ImportBatch batch)
       throws NodeException {
     RequestTarget request =
-        importing("messages", topic, channel)
+        importing(BackupOperations.IMPORT_MESSAGES, topic, channel)
             .with("partition", partition)
             .with("layout", batch.layout().name().toLowerCase(Locale.ROOT))
             .with("origins", batch.hasOrigins() ? "true" : null)
             .with("once", label.orElseGet(() -> runId + "-" + batches++));
     byte[] body = batch.encode();
-    retries.run(() -> client.change(request, body));
+    retries.run(() -> client.call(request, body));
   }
 
   /**
@@ -437,7 +444,7 @@ final class RestoreTarget {
   Predicate<DeadLetter> deadLetters(TopicName topic, ChannelName channel, Runnable onPage)
       throws NodeException {
     RequestTarget peek =
-        at("/channel/peek", topic)
+        at(MessageOperations.PEEK, topic)
             .with("channel", channel)
             .with("state", "dead")
             .with("body", "none");
@@ -445,7 +452,7 @@ final class RestoreTarget {
     long count = 0;
     for (String skip = "0"; skip != null; onPage.run()) {
       RequestTarget request = peek.with("limit", PAGE).with("skip", skip);
-      JsonNode page = retries.run(() -> client.search(request));
+      JsonNode page = retries.run(() -> client.call(request));
       count += page.path("messages").size();
       if (!page.path("unreadable").isEmpty()) {
         throw new NodeException(
@@ -473,17 +480,21 @@ final class RestoreTarget {
     return DedupKey.of(originalId + " " + deadLetteredAt.toEpochMilli()).low();
   }
 
-  private RequestTarget importing(String action, TopicName topic, Optional<ChannelName> channel) {
-    return at("/import/" + action, topic)
-        .with("channel", channel.orElse(null))
-        .with("site_id", siteId);
+  private RequestTarget importing(
+      Operation operation, TopicName topic, Optional<ChannelName> channel) {
+    return at(operation, topic, channel).with("site_id", siteId);
   }
 
-  private static RequestTarget at(String path, TopicName topic) {
-    return RequestTarget.of(path).with("topic", topic);
+  private static RequestTarget at(
+      Operation operation, TopicName topic, Optional<ChannelName> channel) {
+    return at(operation, topic).with("channel", channel.orElse(null));
+  }
+
+  private static RequestTarget at(Operation operation, TopicName topic) {
+    return RequestTarget.of(operation).with("topic", topic);
   }
 
   private void change(RequestTarget request) throws NodeException {
-    retries.run(() -> client.change(request));
+    retries.run(() -> client.call(request));
   }
 }

@@ -16,6 +16,7 @@ import io.herald.broker.inspect.CheckConsistency.Discrepancy;
 import io.herald.broker.inspect.CheckConsistency.PartitionMessageCounts;
 import io.herald.broker.request.PartitionResults.Row;
 import io.herald.cluster.membership.ReplicaReport;
+import io.herald.http.operation.MonitorOperations;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.ConsistencyReport;
 import io.herald.http.response.ResponseBodies.OfTopic;
@@ -142,8 +143,10 @@ public final class VerifyCommand implements Callable<Integer> {
 
   private int verifyCounts() throws NodeException {
     RequestTarget target =
-        topic == null ? RequestTarget.of("/verify") : Subject.topic(spec, topic).at("/verify");
-    NodeResponses counts = node.ask(target);
+        topic == null
+            ? RequestTarget.of(MonitorOperations.VERIFY)
+            : Subject.topic(spec, topic).at(MonitorOperations.VERIFY);
+    NodeResponses counts = node.call(target);
     boolean isBalanced = true;
     for (JsonNode each : counts.byNode().values()) {
       if (!each.path("consistent").isBoolean()) {
@@ -301,11 +304,11 @@ public final class VerifyCommand implements Callable<Integer> {
 
   private int verifyReplicas() throws NodeException {
     rejectTopic("--replicas");
-    RequestTarget target = RequestTarget.of("/verify/replicas");
-    NodeResponses responses = node.ask(target.with("start", "true"));
+    RequestTarget target = RequestTarget.of(MonitorOperations.VERIFY_REPLICAS);
+    NodeResponses responses = node.call(target.with("start", "true"));
     while (!responses.read(ReplicaReport.class).stream().allMatch(ReplicaReport::isComplete)) {
       LockSupport.parkNanos(POLL_NANOS);
-      responses = node.ask(target);
+      responses = node.call(target);
     }
     ReplicaReport found =
         responses.read(ReplicaReport.class).stream().reduce(ReplicaReport::plus).orElseThrow();

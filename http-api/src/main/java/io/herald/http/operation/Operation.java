@@ -188,6 +188,11 @@ public final class Operation {
     return query().stream().filter(each -> each.name().equals(name)).findFirst();
   }
 
+  /** The path with a query that is already encoded. */
+  public String target(String rawQuery) {
+    return path + "?" + rawQuery;
+  }
+
   @Override
   public String toString() {
     return method + " " + path;
