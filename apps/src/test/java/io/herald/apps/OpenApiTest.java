@@ -278,6 +278,13 @@ class OpenApiTest {
   }
 
   private void change() throws Exception {
+    for (Port port : List.of(nsqd, cluster)) {
+      for (String early :
+          List.of("seek?topic=t&channel=c&to=1h", "create?topic=t&channel=new&from=1h")) {
+        JsonNode error = port.call(400, "POST /channel/" + early, "");
+        softly.assertThat(error.path("before_retained").asText()).as(early).isEqualTo("time");
+      }
+    }
     nsqd.call(200, "POST /channel/setoffset" + CHANNEL, "special:-1");
     nsqd.call(200, "POST /channel/create?topic=t&channel=early&from=beginning", "");
     for (String request :

@@ -55,7 +55,10 @@ final class ErrorResponse {
       problem = isAboutRequest ? sentence : node + ": " + sentence;
     }
     return NodeException.ofResponse(
-        status, code, problem + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")"));
+        status,
+        code,
+        json,
+        problem + (httpsPort == 0 ? "" : " (HTTPS is on port " + httpsPort + ")"));
   }
 
   /**

@@ -1,5 +1,7 @@
 package io.herald.apps.api;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.herald.http.response.BeforeRetained;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -18,6 +20,7 @@ public final class NodeException extends Exception {
   private final int exitCode;
   private int status; // the HTTP status; 0 if there was no response
   private String code = "";
+  private transient BeforeRetained beforeRetained; // null if the error has no such field
   private boolean awaitsToken;
   private long retryAfterSeconds; // 0 if the response had no Retry-After header
 
@@ -39,10 +42,11 @@ public final class NodeException extends Exception {
     return new NodeException("incomplete: " + problems, null, INCOMPLETE);
   }
 
-  static NodeException ofResponse(int status, String code, String problem) {
+  static NodeException ofResponse(int status, String code, JsonNode error, String problem) {
     NodeException failure = new NodeException(problem);
     failure.status = status;
     failure.code = code;
+    failure.beforeRetained = BeforeRetained.of(error);
     return failure;
   }
 
@@ -123,7 +127,7 @@ public final class NodeException extends Exception {
 
   /** Whether a requested time is older than the topic's oldest message. */
   public boolean isBeforeOldest() {
-    return status == 400 && getMessage().matches(".*timestamp \\S+ is before the retained range.*");
+    return new BeforeRetained("time").equals(beforeRetained);
   }
 
   /** Joins failures into one line. The result has the lowest of their exit codes. */

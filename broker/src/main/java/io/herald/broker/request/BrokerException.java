@@ -47,10 +47,26 @@ public final class BrokerException extends RuntimeException implements NodeMessa
   }
 
   private final Reason reason;
+  private final String beforeRetained;
 
   public BrokerException(Reason reason, String message) {
+    this(reason, message, null);
+  }
+
+  private BrokerException(Reason reason, String message, String beforeRetained) {
     super(message, null, false, false);
     this.reason = reason;
+    this.beforeRetained = beforeRetained;
+  }
+
+  /** The rejection of a {@code time} or an {@code offset} that precedes the retained messages. */
+  public static BrokerException beforeRetained(String kind, String message) {
+    return new BrokerException(Reason.INVALID, message, kind);
+  }
+
+  /** The kind of such a position. It is not sent to other nodes, which never check a position. */
+  public Optional<String> beforeRetained() {
+    return Optional.ofNullable(beforeRetained);
   }
 
   public static BrokerException notStored(String why) {

@@ -28,7 +28,8 @@ final class SeekRule {
    */
   static List<Destination> check(SeekTarget target, SortedMap<Integer, Position> positions) {
     if (target.kind() == Kind.TIME && isBeforeHistory(target.nanos(), positions)) {
-      throw invalid(
+      throw BrokerException.beforeRetained(
+          "time",
           "timestamp %s is before the retained range, which starts at %s"
               .formatted(Instant.ofEpochSecond(0, target.nanos()), starts(positions)));
     }
@@ -66,11 +67,13 @@ final class SeekRule {
   private static void check(
       int partition, Position position, SortedMap<Integer, Position> positions) {
     if (position.offset() < position.first()) {
-      throw invalid(
+      throw BrokerException.beforeRetained(
+          "offset",
           "offset %d is before the retained range, which starts at %s"
               .formatted(position.offset(), starts(positions)));
     } else if (position.offset() > position.end()) {
-      throw invalid(
+      throw new BrokerException(
+          Reason.INVALID,
           "offset %d is beyond the end of partition %d, which is offset %d"
               .formatted(position.offset(), partition, position.end()));
     }
@@ -86,9 +89,5 @@ final class SeekRule {
                   .formatted(entry.getKey(), position.first(), since);
             })
         .collect(Collectors.joining(", "));
-  }
-
-  private static BrokerException invalid(String message) {
-    return new BrokerException(Reason.INVALID, message);
   }
 }

@@ -126,7 +126,7 @@ export async function call(target, options = {}) {
     json = {message: /^\s*</.test(text) ? '' : text}; // a proxy may respond with an HTML page
   }
   if (!answer.ok) {
-    throw Object.assign(new Error(json.message || `status ${answer.status}`), {status: answer.status, code: json.code});
+    throw Object.assign(new Error(json.message || `status ${answer.status}`), {status: answer.status, code: json.code, beforeRetained: json.before_retained});
   }
   return json;
 }

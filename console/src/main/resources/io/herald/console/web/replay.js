@@ -57,7 +57,7 @@ function previewOf(page, values) {
     ? previewCopies({topic, channel, from: position, to: to && endOfSecond(to), ...filter}, `from ${start}${to ? ` until ${exact(to)}` : ''}`)
     : previewSeek(page, {topic, channel, to: position}, start);
   return preview(from.toISOString(), exact(from)).catch(rejection => {
-    if (!/before the retained range/.test(rejection.message)) throw rejection;
+    if (!rejection.beforeRetained) throw rejection;
     return preview('beginning', 'the oldest stored message');
   });
 }

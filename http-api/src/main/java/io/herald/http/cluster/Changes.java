@@ -16,6 +16,7 @@ import io.herald.http.operation.Operation;
 import io.herald.http.operation.Operations;
 import io.herald.http.operation.Reach;
 import io.herald.http.operation.TopicOperations;
+import io.herald.http.response.BeforeRetained;
 import io.herald.http.response.HttpError;
 import io.herald.http.route.QueryParameters;
 import java.net.URLEncoder;
@@ -225,8 +226,7 @@ public record Changes(Nodes nodes, CounterPoller watch) {
   }
 
   private static boolean isBeforeHistory(Reply reply) {
-    return reply.status() == 400
-        && reply.json().path("message").asText().contains("is before the retained range");
+    return reply.status() == 400 && BeforeRetained.of(reply.json()) != null;
   }
 
   private static Gathered<Reply> merge(Gathered<Reply> first, Gathered<Reply> again) {

@@ -21,6 +21,7 @@ import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
 import io.herald.config.Endpoint;
 import io.herald.config.HeraldVersion;
+import io.herald.http.response.BeforeRetained;
 import io.herald.http.response.ClusterResponse;
 import io.herald.http.response.HeraldJson;
 import io.herald.http.response.HttpError;
@@ -159,7 +160,8 @@ public final class Nodes {
       }
       JsonNode error = json();
       String message = error.path("message").asText(error.asText());
-      throw new HttpError(status, cut(error.path("code").asText(message)), cut(message));
+      throw new HttpError(status, cut(error.path("code").asText(message)), cut(message))
+          .with(BeforeRetained.of(error));
     }
   }
 

@@ -215,7 +215,9 @@ public final class HttpError extends RuntimeException {
     String reason = failure.reason().name();
     return switch (failure.reason()) {
       case TOPIC_NOT_FOUND, CHANNEL_NOT_FOUND, SCHEDULE_NOT_FOUND -> new HttpError(404, reason);
-      case INVALID -> invalid(failure.getMessage());
+      case INVALID ->
+          invalid(failure.getMessage())
+              .with(failure.beforeRetained().map(BeforeRetained::new).orElse(null));
       case FORBIDDEN -> new HttpError(403, reason, failure.getMessage());
       case CHANNEL_EXISTS -> new HttpError(409, reason);
       case CONFIRMATION_REQUIRED, DIFFERENT_ARCHIVE ->

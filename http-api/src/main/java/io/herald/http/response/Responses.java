@@ -89,7 +89,7 @@ public final class Responses {
 
   /** An error in nsqd's format. */
   public static HttpResponse error(HttpError error) {
-    return rejection(error, json(new Rejection(error.getMessage())));
+    return rejection(error, json(new Rejection(error.getMessage(), error.details())));
   }
 
   /** An error in the format of Herald's own endpoints. */
@@ -118,7 +118,7 @@ public final class Responses {
     return response.removeHeader(NSQ.name());
   }
 
-  private record Rejection(String message) {}
+  private record Rejection(String message, @JsonUnwrapped Object details) {}
 
   private record Problem(String code, String message, @JsonUnwrapped Object details) {}
 

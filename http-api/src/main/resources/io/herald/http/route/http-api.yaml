@@ -46,6 +46,7 @@ schemas:
       code: string A stable code, such as `TOPIC_NOT_FOUND`.
       message: string An explanation for people, which may change.
       https_port?: integer With `TLS_REQUIRED`, the port that accepts HTTPS.
+      before_retained?: enum(time,offset) Present if a position of this kind precedes the retained messages.
       history?: RetainedRange[] With `MESSAGE_NOT_FOUND` from `/message/trace`, what the topic still has.
       ready?: boolean With `NOT_READY`, false.
       alive?: boolean With `NOT_ALIVE`, false.
@@ -56,6 +57,7 @@ schemas:
       message: string A code, which may be followed by an explanation, or only an explanation if NSQ has no code for the error.
       code?: string Present only for errors that are detected outside the endpoint, such as `FOREIGN_ORIGIN`.
       https_port?: integer With `TLS_REQUIRED`, the port that accepts HTTPS.
+      before_retained?: enum(time,offset) Present if a position of this kind precedes the retained messages.
   OtlpStatus:
     description: An error of `/v1/logs`, as a `google.rpc.Status`.
     fields:
