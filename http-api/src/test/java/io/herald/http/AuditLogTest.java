@@ -40,6 +40,21 @@ class AuditLogTest {
             "who=- what=\"POST /topic/delete\" topic=t channel=- from=127.0.0.1 result=200");
   }
 
+  /** The header stands in for a loopback connection of another user. */
+  @Test
+  void tellsAGuestFromTheNodesOwnUser() {
+    String relayed = "Forwarded: for=unknown";
+    nsqd.probe().send("POST", "/topic/create?topic=g", new byte[0], relayed);
+    nsqd.probe().send("POST", "/topic/config?topic=g&ttl=1h", new byte[0], relayed);
+    nsqd.probe().post("/topic/delete?topic=g", "");
+
+    assertThat(audit.lines())
+        .containsExactly(
+            "who=guest what=\"POST /topic/create\" topic=g channel=- from=127.0.0.1 result=200",
+            "who=guest what=\"POST /topic/config\" topic=g channel=- query=\"ttl=1h\" from=127.0.0.1 result=401",
+            "who=- what=\"POST /topic/delete\" topic=g channel=- from=127.0.0.1 result=200");
+  }
+
   @Test
   void logsEveryChannelChange() {
     nsqd.probe().post("/topic/create?topic=t2", "");

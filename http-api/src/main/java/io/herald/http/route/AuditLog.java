@@ -101,6 +101,11 @@ public final class AuditLog {
         denial.isAuthenticated() ? 403 : 401);
   }
 
+  /** A guest has no name, but must not look like the node's own user, who has none either. */
+  static String who(Caller caller) {
+    return caller.isGuest() && caller.name().isEmpty() ? "guest" : caller.name();
+  }
+
   private static String cut(String sent) {
     String text = Secrets.maskCredentials(sent);
     return text.length() > TEXT_LENGTH_MAX ? text.substring(0, TEXT_LENGTH_MAX) + "..." : text;
@@ -172,9 +177,9 @@ public final class AuditLog {
               (done, failure) -> {
                 int status = failure == null ? 200 : HttpError.of(failure).status();
                 if (status == 403) {
-                  rejected(recent, denials, () -> entry(caller.name(), command, remoteIp, status));
+                  rejected(recent, denials, () -> entry(who(caller), command, remoteIp, status));
                 } else if (isChange) {
-                  acted(recent, entry(caller.name(), command, remoteIp, status));
+                  acted(recent, entry(who(caller), command, remoteIp, status));
                 }
               });
     }

@@ -233,11 +233,13 @@ public final class HttpGate {
   }
 
   /**
-   * Whether a request is allowed even for a guest, which saves the cost of {@link #identifying}.
+   * Whether a request is allowed even for a guest, and is not audited, which saves the cost of
+   * {@link #identifying}.
    */
   boolean needsNoMoreRights(Exchange exchange, Access access) {
     return !isOpen()
-        || (!(access == Access.CONSUME && hasDeadLetterName(exchange))
+        || (!access.isAudited()
+            && !(access == Access.CONSUME && hasDeadLetterName(exchange))
             && isGranted(
                 callerOf(exchange.request()).orElseThrow(), exchange, needed(exchange, access)));
   }
@@ -550,13 +552,13 @@ public final class HttpGate {
     }
     HttpError error = denial(caller, needed.role());
     if (!caller.isGuest()) {
-      return reject(caller.name(), exchange, exchange.rejection(error));
+      return reject(AuditLog.who(caller), exchange, exchange.rejection(error));
     }
     if (!tokenOf(exchange.request()).isEmpty()) {
       error = error.withMessage("the token does not grant this; " + error.sentence());
     }
     return reject( // in Herald's format on every route, because NSQ's has no room for the advice
-        caller.name(),
+        AuditLog.who(caller),
         exchange,
         Responses.problem(error).addHeader(RawHeader.create("WWW-Authenticate", CHALLENGE)));
   }

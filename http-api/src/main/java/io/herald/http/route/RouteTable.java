@@ -405,7 +405,7 @@ public class RouteTable implements HttpSite {
   public final void auditForwarded(HttpRequest request, Caller caller, int status) {
     Route route = routeOf(request);
     if (route.access.isAudited()) {
-      AuditLog.acted(caller.name(), exchange(request), status);
+      AuditLog.acted(AuditLog.who(caller), exchange(request), status);
     }
   }
 
@@ -518,7 +518,7 @@ public class RouteTable implements HttpSite {
   }
 
   private static void audit(Exchange exchange, Access access, int status) {
-    String who = exchange.caller().map(Caller::name).orElse("");
+    String who = exchange.caller().map(AuditLog::who).orElse("");
     if (status == FORBIDDEN) {
       AuditLog.rejected(who, exchange, status);
     } else if (access.isAudited()) {
