@@ -50,7 +50,8 @@ import picocli.CommandLine.Spec;
     description = {
       "Check message counts, replicas, a data directory or a backup.",
       "Each channel must account for all of its messages: published ="
-          + " finished + dropped + ready + in flight + deferred + dead-lettered + expired.",
+          + " finished + dropped + ready + in flight + deferred + dead-lettered + expired"
+          + " + skipped + held.",
       "Archived segments must exist, and are read for a few seconds per topic; the next run continues from there.",
       "With --replicas, compare the data on all replicas of a replicated store.",
       "With --data-path, check every checksum in the data directory of a stopped node, and with --archive also in its objects.",
