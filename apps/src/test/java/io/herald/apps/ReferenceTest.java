@@ -67,15 +67,24 @@ class ReferenceTest {
   /** Metric types by the name of the declaring method or builder. */
   private static final Map<String, String> METRIC_TYPES =
       Map.of(
-          "counter", "counter",
-          "count", "counter",
-          "gauge", "gauge",
-          "highest", "gauge",
-          "bybudget", "gauge",
-          "byoperation", "counter",
-          "show", "gauge",
-          "histogram", "histogram",
-          "info", "info");
+          "counter",
+          "counter",
+          "count",
+          "counter",
+          "gauge",
+          "gauge",
+          "highest",
+          "gauge",
+          "bybudget",
+          "gauge",
+          "byoperation",
+          "counter",
+          "show",
+          "gauge",
+          "histogram",
+          "histogram",
+          "info",
+          "info");
 
   @Test
   void settings() throws IOException {
@@ -261,7 +270,11 @@ class ReferenceTest {
               : first("\"([^\"]*)\"", before.substring(before.lastIndexOf("String help =")));
       String label =
           Map.of("byBudget", "budget", "byOperation", "operation").getOrDefault(call.group(1), "");
-      addMetric(rows, prefix + call.group(2), call.group(1), label, help);
+      if (call.group(1).matches("gauges|counters")) {
+        label = first("\\.add\\([^;\"]*\"(\\w+)\"", source.substring(call.end()));
+      }
+      String name = call.group(2).startsWith("herald_") ? call.group(2) : prefix + call.group(2);
+      addMetric(rows, name, call.group(1).replaceFirst("s$", ""), label, help);
     }
     for (Matcher builder = METRIC_BUILDER.matcher(source); builder.find(); ) {
       String method = source.substring(builder.end(), source.indexOf("\n  }", builder.end()));

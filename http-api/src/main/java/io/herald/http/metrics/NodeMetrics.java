@@ -23,10 +23,6 @@ import io.prometheus.metrics.expositionformats.ExpositionFormatWriter;
 import io.prometheus.metrics.instrumentation.jvm.JvmMetrics;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
-import io.prometheus.metrics.model.snapshots.CounterSnapshot;
-import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
-import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
-import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
 import io.prometheus.metrics.model.snapshots.HistogramSnapshot.HistogramDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.InfoSnapshot;
@@ -37,7 +33,6 @@ import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -73,13 +68,13 @@ public final class NodeMetrics {
   }
 
   private MetricSnapshots read(List<MetricSnapshot> others) {
-    Scrape scrape = new Scrape();
-    scrape.all.addAll(others);
+    OfNode scrape = new OfNode();
+    others.forEach(scrape::add);
     scrape.addNode();
     scrape.addDisk(stats.disk());
     scrape.addArchive(stats.archive());
     if (!stats.certificates().isEmpty()) {
-      scrape.all.add(expiries(stats.certificates()));
+      scrape.addExpiries(stats.certificates());
     }
     scrape.addReloads(stats.reloads());
     stats.leases().ifPresent(scrape::addLeases);
@@ -87,28 +82,12 @@ public final class NodeMetrics {
     scrape.addMembers(view);
     view.site().ifPresent(scrape::addSite);
     view.lastBackup().ifPresent(scrape::addBackup);
-    scrape.all.addAll(RaftMetrics.of(view));
-    scrape.all.addAll(RiskMetrics.ofNode(stats));
-    scrape.all.addAll(BusyMetrics.of(stats.busyTimes()));
+    RaftMetrics.addTo(scrape, view);
+    RiskMetrics.addTo(scrape, stats);
+    BusyMetrics.addTo(scrape, stats.busyTimes());
     scrape.addTimes(stats.times());
-    jvm.get().scrape().forEach(scrape.all::add);
-    return new MetricSnapshots(scrape.all);
-  }
-
-  private static MetricSnapshot expiries(List<CertificateExpiry> files) {
-    GaugeSnapshot.Builder gauge =
-        GaugeSnapshot.builder()
-            .name("herald_certificate_expiry_timestamp_seconds")
-            .help(
-                "When the first certificate in each loaded certificate or CA file expires, since 1970.");
-    for (CertificateExpiry each : files) {
-      gauge.dataPoint(
-          GaugeDataPointSnapshot.builder()
-              .labels(Labels.of("file", each.file().toString()))
-              .value((double) each.at().getEpochSecond())
-              .build());
-    }
-    return gauge.build();
+    jvm.get().scrape().forEach(scrape::add);
+    return new MetricSnapshots(scrape.snapshots());
   }
 
   private static PrometheusRegistry jvmRegistry() {
@@ -117,8 +96,7 @@ public final class NodeMetrics {
     return registry;
   }
 
-  private final class Scrape {
-    final List<MetricSnapshot> all = new ArrayList<>();
+  private final class OfNode extends Scrape {
 
     private MetricSnapshot version() {
       return InfoSnapshot.builder()
@@ -132,7 +110,7 @@ public final class NodeMetrics {
     }
 
     void addNode() {
-      all.add(version());
+      add(version());
       gauge(
           "herald_healthy",
           "1 unless the store has a problem, such as a failed write or a stalled disk.",
@@ -168,6 +146,14 @@ public final class NodeMetrics {
           stats.connectionCounters().open());
       gauge("herald_clients", "NSQ client connections over TCP.", stats.connections().size());
       budgets();
+    }
+
+    void addExpiries(List<CertificateExpiry> files) {
+      Family expiry =
+          gauges(
+              "herald_certificate_expiry_timestamp_seconds",
+              "When the first certificate in each loaded certificate or CA file expires, since 1970.");
+      files.forEach(it -> expiry.add(it.at().getEpochSecond(), "file", it.file().toString()));
     }
 
     void addSite(ClusterResponse.Site site) {
@@ -219,15 +205,8 @@ public final class NodeMetrics {
     }
 
     private void byBudget(String name, String help, ToLongFunction<HeapBudget> value) {
-      GaugeSnapshot.Builder gauge = GaugeSnapshot.builder().name(name).help(help);
-      for (HeapBudget budget : HeapBudget.all()) {
-        gauge.dataPoint(
-            GaugeDataPointSnapshot.builder()
-                .labels(Labels.of("budget", budget.name()))
-                .value((double) value.applyAsLong(budget))
-                .build());
-      }
-      all.add(gauge.build());
+      Family gauge = gauges(name, help);
+      HeapBudget.all().forEach(it -> gauge.add(value.applyAsLong(it), "budget", it.name()));
     }
 
     /** Adds the disk metrics, if the node stores its messages on a local disk. */
@@ -273,15 +252,10 @@ public final class NodeMetrics {
 
     private void byOperation(
         String name, String help, ToLongFunction<ArchiveStats.Operation> value) {
-      CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
+      Family counter = counters(name, help);
       for (ArchiveStats.Operation operation : ArchiveStats.Operation.values()) {
-        counter.dataPoint(
-            CounterDataPointSnapshot.builder()
-                .labels(Labels.of("operation", operation.label()))
-                .value((double) value.applyAsLong(operation))
-                .build());
+        counter.add(value.applyAsLong(operation), "operation", operation.label());
       }
-      all.add(counter.build());
     }
 
     private void addCompression(DiskStats disk) {
@@ -326,20 +300,10 @@ public final class NodeMetrics {
     }
 
     void addMembers(ClusterResponse view) {
-      GaugeSnapshot.Builder byStatus =
-          GaugeSnapshot.builder()
-              .name("herald_cluster_members")
-              .help("Cluster members, as seen by this node.");
+      Family byStatus = gauges("herald_cluster_members", "Cluster members, as seen by this node.");
       view.members().stream()
           .collect(groupingBy(MemberResponse::status, TreeMap::new, counting()))
-          .forEach(
-              (status, count) ->
-                  byStatus.dataPoint(
-                      GaugeDataPointSnapshot.builder()
-                          .labels(Labels.of("status", status))
-                          .value((double) count)
-                          .build()));
-      all.add(byStatus.build());
+          .forEach((status, count) -> byStatus.add(count, "status", status));
       gauge(
           "herald_cluster_unreachable_members",
           "Cluster members that are not responding. They count until they return or are removed.",
@@ -369,31 +333,9 @@ public final class NodeMetrics {
           times.finished());
     }
 
-    private void gauge(String name, String help, long value) {
-      gauge(name, help, (double) value);
-    }
-
-    private void gauge(String name, String help, double value) {
-      all.add(
-          GaugeSnapshot.builder()
-              .name(name)
-              .help(help)
-              .dataPoint(GaugeDataPointSnapshot.builder().value(value).build())
-              .build());
-    }
-
-    private void counter(String name, String help, long value) {
-      all.add(
-          CounterSnapshot.builder()
-              .name(name)
-              .help(help)
-              .dataPoint(CounterDataPointSnapshot.builder().value((double) value).build())
-              .build());
-    }
-
     private void histogram(String name, String help, DurationBuckets durations) {
       DurationBuckets.Counted counted = durations.read();
-      all.add(
+      add(
           HistogramSnapshot.builder()
               .name(name)
               .help(help)

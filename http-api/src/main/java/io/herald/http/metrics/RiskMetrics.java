@@ -8,11 +8,7 @@ import io.herald.broker.stats.TopicStats;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.LogQueue;
 import io.herald.cluster.runtime.NodeClock;
-import io.prometheus.metrics.model.snapshots.CounterSnapshot;
-import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
-import io.prometheus.metrics.model.snapshots.GaugeSnapshot;
-import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
-import io.prometheus.metrics.model.snapshots.Labels;
+import io.herald.http.metrics.Scrape.Family;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
 import java.util.Collection;
 import java.util.List;
@@ -27,108 +23,64 @@ import java.util.function.Predicate;
 final class RiskMetrics {
   private RiskMetrics() {}
 
-  static List<MetricSnapshot> ofNode(BrokerStats stats) {
-    return List.of(
-        discarded(stats.discards()),
-        incidents(),
-        droppedLogLines(),
-        reclaimable(stats.disk(), stats.loadedTopics()));
+  static void addTo(Scrape scrape, BrokerStats stats) {
+    Family discarded =
+        scrape.counters(
+            "herald_discarded_messages",
+            "Messages that left a channel, or a topic without channels, unprocessed.");
+    for (Discards.Reason reason : Discards.Reason.values()) {
+      discarded.add(stats.discards().total(reason), "reason", label(reason));
+    }
+    Family incidents =
+        scrape.gauges(
+            "herald_recent_incident",
+            "1 for 10 minutes after a crash, disk_damage, archive_damage or restore.");
+    for (Incident kind : Incident.values()) {
+      incidents.add(kind.isRecent() ? 1 : 0, "kind", label(kind));
+    }
+    scrape.counter(
+        "herald_log_dropped_lines",
+        "Log lines that were dropped because the log was not read fast enough.",
+        LogQueue.droppedLines());
+    Family reclaimable =
+        scrape.gauges(
+            "herald_disk_reclaimable_bytes",
+            "Space that finished or archived messages take on each replica of the partitions led by this node.");
+    DiskStats disk = stats.disk();
+    if (disk.minFreeBytes() > 0) {
+      disk.reclaimableBytes(stats.loadedTopics())
+          .forEach((group, bytes) -> reclaimable.add(bytes, "group", group));
+    }
   }
 
   static List<MetricSnapshot> ofChannels(
       Collection<TopicStats> topics, Discards discards, Predicate<Discards.Source> isShown) {
-    return List.of(recentlyDiscarded(discards, isShown), stuck(topics, isShown));
-  }
-
-  private static MetricSnapshot discarded(Discards discards) {
-    CounterSnapshot.Builder counter =
-        CounterSnapshot.builder()
-            .name("herald_discarded_messages")
-            .help("Messages that left a channel, or a topic without channels, unprocessed.");
+    Scrape scrape = new Scrape();
+    Family recent =
+        scrape.gauges(
+            "herald_recently_discarded_messages",
+            "Discarded messages by channel. A series ends 10 minutes after it last grew.");
     for (Discards.Reason reason : Discards.Reason.values()) {
-      counter.dataPoint(
-          CounterDataPointSnapshot.builder()
-              .labels(Labels.of("reason", label(reason)))
-              .value((double) discards.total(reason))
-              .build());
+      addSources(recent, label(reason), discards.recent(reason), isShown);
     }
-    return counter.build();
-  }
-
-  private static MetricSnapshot recentlyDiscarded(
-      Discards discards, Predicate<Discards.Source> isShown) {
-    GaugeSnapshot.Builder gauge =
-        GaugeSnapshot.builder()
-            .name("herald_recently_discarded_messages")
-            .help("Discarded messages by channel. A series ends 10 minutes after it last grew.");
-    for (Discards.Reason reason : Discards.Reason.values()) {
-      addSources(gauge, reason, discards.recent(reason), isShown);
-    }
-    return gauge.build();
-  }
-
-  private static MetricSnapshot stuck(
-      Collection<TopicStats> topics, Predicate<Discards.Source> isShown) {
-    GaugeSnapshot.Builder gauge =
-        GaugeSnapshot.builder()
-            .name("herald_stuck_messages")
-            .help(
-                "Unfinished messages of the topics and channels that are not being consumed in time.");
+    Family stuck =
+        scrape.gauges(
+            "herald_stuck_messages",
+            "Unfinished messages of the topics and channels that are not being consumed in time.");
     Stuck.find(topics, NodeClock.nanos())
-        .forEach((reason, counts) -> addSources(gauge, reason, counts, isShown));
-    return gauge.build();
-  }
-
-  private static MetricSnapshot droppedLogLines() {
-    return CounterSnapshot.builder()
-        .name("herald_log_dropped_lines")
-        .help("Log lines that were dropped because the log was not read fast enough.")
-        .dataPoint(
-            CounterDataPointSnapshot.builder().value((double) LogQueue.droppedLines()).build())
-        .build();
-  }
-
-  private static MetricSnapshot incidents() {
-    GaugeSnapshot.Builder gauge =
-        GaugeSnapshot.builder()
-            .name("herald_recent_incident")
-            .help("1 for 10 minutes after a crash, disk_damage, archive_damage or restore.");
-    for (Incident kind : Incident.values()) {
-      add(gauge, Labels.of("kind", label(kind)), kind.isRecent() ? 1 : 0);
-    }
-    return gauge.build();
-  }
-
-  private static MetricSnapshot reclaimable(DiskStats disk, List<TopicStats> topics) {
-    GaugeSnapshot.Builder gauge =
-        GaugeSnapshot.builder()
-            .name("herald_disk_reclaimable_bytes")
-            .help(
-                "Space that finished or archived messages take on each replica of the partitions led by this node.");
-    if (disk.minFreeBytes() > 0) {
-      disk.reclaimableBytes(topics)
-          .forEach((group, bytes) -> add(gauge, Labels.of("group", group), bytes));
-    }
-    return gauge.build();
+        .forEach((reason, counts) -> addSources(stuck, label(reason), counts, isShown));
+    return scrape.snapshots();
   }
 
   private static void addSources(
-      GaugeSnapshot.Builder gauge,
-      Enum<?> reason,
+      Family gauge,
+      String reason,
       Map<Discards.Source, Long> counts,
       Predicate<Discards.Source> isShown) {
     counts.keySet().removeIf(isShown.negate());
     counts.forEach(
-        (source, count) ->
-            add(
-                gauge,
-                Labels.of(
-                    "topic", source.topic(), "channel", source.channel(), "reason", label(reason)),
-                count));
-  }
-
-  private static void add(GaugeSnapshot.Builder gauge, Labels labels, long value) {
-    gauge.dataPoint(GaugeDataPointSnapshot.builder().labels(labels).value((double) value).build());
+        (of, count) ->
+            gauge.add(count, "topic", of.topic(), "channel", of.channel(), "reason", reason));
   }
 
   private static String label(Enum<?> constant) {
