@@ -65,7 +65,14 @@ public final class BackupOperations {
       Operation.own("GET /import/status", "getImportStatus", Access.MONITOR_TOPIC, Reach.NONE)
           .titled(Section.IMPORT, "Check whether a topic or channel exists and is paused")
           .takes(Shared.TOPIC, TARGET)
-          .responds("200: ImportStatus");
+          .responds("200: ImportStatus")
+          .with(
+              Part.FIELDS,
+              "exists: boolean",
+              "paused: boolean",
+              "available_bytes: int64|null What the topic can receive within its `limit-bytes`; null without a limit.",
+              "incarnation: int64 Changes each time the topic is created again; 0 if it is unknown.",
+              "trimmed: boolean Whether retention or a size limit has removed any of the topic's messages.");
   public static final Operation IMPORT_MARKERS =
       Operation.own("GET /import/markers", "listImportMarkers", Access.SEARCH_TOPIC, Reach.NONE)
           .titled(Section.IMPORT, "List the cancellations by key that a partition retains")

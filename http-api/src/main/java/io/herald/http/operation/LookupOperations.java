@@ -26,7 +26,8 @@ public final class LookupOperations {
       Operation.nsq("GET /topics", "listTopics", Access.KNOWN, Reach.NONE)
           .on(Port.RELAYED)
           .titled(Section.DISCOVERY, "List the caller's topics")
-          .responds("200: TopicList");
+          .responds("200: TopicList")
+          .with(Part.FIELDS, "topics: string[]");
   public static final Operation CHANNELS =
       Operation.nsq("GET /channels", "listChannels", Access.FIND_CHANNELS, Reach.NONE)
           .on(Port.LOOKUP)
@@ -34,7 +35,8 @@ public final class LookupOperations {
           .explained(
               "A request from the address of an nsqd that is registered with this node needs no token.")
           .takes(Shared.TOPIC)
-          .responds("200: ChannelList");
+          .responds("200: ChannelList")
+          .with(Part.FIELDS, "channels: string[]");
   public static final Operation NODES =
       Operation.nsq("GET /nodes", "listNodes", Access.KNOWN, Reach.NONE)
           .on(Port.RELAYED)
@@ -88,7 +90,8 @@ public final class LookupOperations {
       Operation.nsq("GET /info", "getInfo", Access.MONITOR_ANY, Reach.NONE)
           .on(Port.LOOKUP)
           .titled(Section.NODE, "Get the NSQ version that the node implements")
-          .responds("200: LookupInfo");
+          .responds("200: LookupInfo")
+          .with(Part.FIELDS, "version: string");
   public static final Operation REGISTRY =
       Operation.nsq("GET /debug", "dumpRegistry", Access.MONITOR_NODE, Reach.NONE)
           .on(Port.LOOKUP)

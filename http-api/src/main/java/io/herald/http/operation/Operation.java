@@ -56,6 +56,8 @@ public final class Operation {
      * CODES}.
      */
     RESPONSES,
+    /** Defines the schema of the first response, which {@code http-api.yaml} then does not have. */
+    FIELDS,
     RESPONSE_HEADERS,
     ERROR_HEADERS,
     /** Names whose misspellings are rejected by an endpoint that ignores unknown parameters. */

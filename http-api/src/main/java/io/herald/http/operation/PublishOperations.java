@@ -98,6 +98,7 @@ public final class PublishOperations {
               "Applies to the earlier deferred publishes with this partition key, in every channel that has not delivered them. It succeeds even if there are none. They count as deferred until they are due.")
           .takes(Shared.TOPIC, "key: Key The partition key.")
           .responds("200: KeyCancellation", Shared.NO_TOPIC)
+          .with(Part.FIELDS, "topic: TopicName", "key: string")
           .auditedAs("cancel", "canceled", "deferred messages in %s");
   public static final Operation LOGS =
       Operation.otlp("POST /v1/logs", "exportLogs", Access.PUBLISH, Reach.NONE)

@@ -110,7 +110,11 @@ public final class TopicOperations {
               Shared.TOPIC,
               "channel?: ChannelName Without it, the whole topic.",
               "action: enum(empty,delete) Deleting a topic can never be undone, so `delete` needs a channel.")
-          .responds("200: Undo", Shared.NO_CHANNEL);
+          .responds("200: Undo", Shared.NO_CHANNEL)
+          .with(
+              Part.FIELDS,
+              "undo: string Whether, for how long and how the discarded messages could be replayed.",
+              "from?: Position Where to seek to get them back; absent if there are none, or if that would not get all of them back.");
   public static final Operation SKIP_LOST =
       Operation.own("POST /topic/skip-lost", "skipLost", Access.ADMIN_TOPIC, Reach.TOPIC)
           .titled(Section.TOPICS, "Skip the messages that are permanently lost")

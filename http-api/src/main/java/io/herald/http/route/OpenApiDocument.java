@@ -150,6 +150,9 @@ final class OpenApiDocument {
       String[] parts = line.split("\\??: ", 2);
       byStatus.computeIfAbsent(parts[0], any -> new ArrayList<>()).add(parts[1]);
     }
+    if (declared.has(Part.FIELDS)) {
+      usedSchemas.put(byStatus.get("200").get(0), objectOf(members(declared.lines(Part.FIELDS))));
+    }
     ObjectNode responses = object();
     ObjectNode success = content(bodies(byStatus.getOrDefault("200", List.of())), "Success.");
     if (isForCluster) {

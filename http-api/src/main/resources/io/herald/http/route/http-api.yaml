@@ -271,8 +271,6 @@ schemas:
       topic: TopicName
       name: string
       id?: MessageId The message that a run has published.
-  KeyCancellation:
-    fields: {topic: TopicName, key: string}
   ChannelDeclaration:
     fields: {CHANNEL_SETTINGS: SettingValue}
   AppliedTopic:
@@ -367,10 +365,6 @@ schemas:
       <<: &replayNotes
         warnings?: string[] Why the channel will not deliver all messages from its position on.
         undo?: string In a dry run that skips messages, whether and how that can be undone.
-  Undo:
-    fields:
-      undo: string Whether, for how long and how the discarded messages could be replayed.
-      from?: Position Where to seek to get them back; absent if there are none, or if that would not get all of them back.
   StartPosition:
     extends: [OfPartition]
     fields:
@@ -779,10 +773,6 @@ schemas:
       partition_num: integer The number of partitions that keys are hashed over.
       extend_support: boolean Always true, because every topic supports headers.
       ordered: boolean Whether the topic was created as ordered.
-  TopicList:
-    fields: {topics: 'string[]'}
-  ChannelList:
-    fields: {channels: 'string[]'}
   NodeList:
     fields: {producers: 'ProducerWithTopics[]'}
   ProducerWithTopics:
@@ -794,8 +784,6 @@ schemas:
     fields: {lookupdleader: LookupAddress, lookupdnodes: 'LookupAddress[]'}
   LookupAddress:
     fields: {NodeIP: string, HttpPort: string}
-  LookupInfo:
-    fields: {version: string}
   Registration:
     extends: [NodeAddress]
     fields:
@@ -908,13 +896,6 @@ schemas:
       name: string
       available_bytes: int64|null The free space above the node's reserve; null if the node does not respond.
       log_bytes: int64 What its write-ahead logs need in addition to the messages.
-  ImportStatus:
-    fields:
-      exists: boolean
-      paused: boolean
-      available_bytes: int64|null What the topic can receive within its `limit-bytes`; null without a limit.
-      incarnation: int64 Changes each time the topic is created again; 0 if it is unknown.
-      trimmed: boolean Whether retention or a size limit has removed any of the topic's messages.
   RemovalProgress:
     fields:
       remaining_replicas: integer
