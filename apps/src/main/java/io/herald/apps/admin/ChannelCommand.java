@@ -8,7 +8,6 @@ import io.herald.apps.api.NodeResponses;
 import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.apps.text.TextTable;
-import io.herald.broker.inspect.ListKeys;
 import io.herald.broker.request.DiscardPolicy;
 import io.herald.broker.stats.Count;
 import io.herald.common.text.TimeText;
@@ -291,8 +290,7 @@ public final class ChannelCommand extends CommandGroup {
               description = "Maximum number of keys, 1 to 100. [${DEFAULT-VALUE}]")
           int limit)
       throws NodeException {
-    node.require(
-        limit >= 1 && limit <= ListKeys.LIMIT_MAX, "--limit=" + limit + ": must be 1 to 100");
+    node.requireLimit(ChannelOperations.KEYS, limit);
     node.print(
         out,
         node.call(channel.subject().at(ChannelOperations.KEYS).with("limit", limit)),

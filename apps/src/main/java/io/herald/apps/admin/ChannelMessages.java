@@ -21,7 +21,7 @@ import java.util.List;
 final class ChannelMessages {
   static final String LIMIT = "Maximum number of messages, 1 to 1000. [${DEFAULT-VALUE}]";
 
-  private static final int LIMIT_MAX = 1000;
+  private static final int UNREADABLE_MAX = 1000;
 
   private ChannelMessages() {}
 
@@ -46,7 +46,7 @@ final class ChannelMessages {
       String state,
       int limit)
       throws NodeException {
-    node.require(limit >= 1 && limit <= LIMIT_MAX, "--limit=" + limit + ": must be 1 to 1000");
+    node.requireLimit(MessageOperations.PEEK, limit);
     RequestTarget first =
         filter
             .addTo(channel.at(MessageOperations.PEEK))
@@ -64,7 +64,7 @@ final class ChannelMessages {
       page.path("messages").forEach(messages::add);
       page.path("unreadable").forEach(unreadable::add);
       while (messages.size() < enough
-          && unreadable.size() < LIMIT_MAX
+          && unreadable.size() < UNREADABLE_MAX
           && page.path("more").asBoolean()) {
         RequestTarget next = first.with("skip", page.path("next").asText());
         page = node.call(next, each.getKey()).byNode().values().iterator().next();

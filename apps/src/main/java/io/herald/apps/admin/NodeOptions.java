@@ -8,6 +8,8 @@ import io.herald.apps.api.RequestTarget;
 import io.herald.apps.api.Subject;
 import io.herald.common.text.Printable;
 import io.herald.http.operation.ChannelOperations;
+import io.herald.http.operation.Operation;
+import io.herald.http.operation.Parameter;
 import io.herald.http.operation.TopicOperations;
 import io.herald.http.response.HeraldJson;
 import java.io.PrintStream;
@@ -44,6 +46,14 @@ public final class NodeOptions extends HttpOptions {
   /** Sends a request to only one node; {@code name} comes from {@link NodeResponses#byNode}. */
   NodeResponses call(RequestTarget target, String name) throws NodeException {
     return call(thisNode ? target : target.with("node", name));
+  }
+
+  /** Rejects a {@code --limit} outside the operation's range as a usage error. */
+  void requireLimit(Operation operation, int limit) {
+    Parameter range = operation.parameter("limit").orElseThrow();
+    require(
+        limit >= range.min() && limit <= range.max(),
+        "--limit=%s: must be %s to %s".formatted(limit, range.min(), range.max()));
   }
 
   /** An independent node accepts a schedule only from a user who has chosen that node. */

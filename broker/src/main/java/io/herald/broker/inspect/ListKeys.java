@@ -22,11 +22,10 @@ import java.util.stream.Stream;
  * the hashes of keys, so this reads one message of each key from the log.
  *
  * @param partition the partition index, or {@link PartitionRequest#ALL}
- * @param limit maximum number of keys per partition, 0 to {@value #LIMIT_MAX}
+ * @param limit maximum number of keys per partition
  */
 public record ListKeys(int partition, ChannelName channel, int limit)
     implements MessageQuery, Retryable {
-  public static final int LIMIT_MAX = 100;
 
   /**
    * The keys of a channel on one partition.

@@ -37,7 +37,6 @@ import java.util.concurrent.CompletionStage;
  * fails again gets a new dead letter, and therefore a new key.
  */
 public final class Redrive implements DeadLetterScan.Visitor {
-  public static final int LIMIT_MAX = 10_000;
 
   /**
    * The outcome of a redrive.

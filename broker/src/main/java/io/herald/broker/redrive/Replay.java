@@ -52,7 +52,6 @@ import java.util.stream.LongStream;
  * respect the topic's size limit and the disk reserve.
  */
 public final class Replay {
-  public static final int LIMIT_MAX = 10_000;
 
   private static final PublishMetadata PUBLISHER = PublishMetadata.of(SelectForReplay.PUBLISHER);
 
@@ -64,7 +63,7 @@ public final class Replay {
    *
    * @param partition as for a seek
    * @param toNanos the last time in the range, in epoch nanoseconds
-   * @param limit the maximum number of messages in one page, 1 to {@value #LIMIT_MAX}
+   * @param limit the maximum number of messages in one page
    * @param once requests with the same text store no message twice
    */
   public record Request(
