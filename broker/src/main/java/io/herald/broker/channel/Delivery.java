@@ -278,7 +278,10 @@ final class Delivery {
   private void applyTimeLimits(long now) {
     ledger.trustClock(NodeClock.isTrusted(), now);
     ledger.ttl(hasTtl() && NodeClock.mayExpire(ttlMillis) ? ttlMillis : 0);
-    ledger.withholdTo(hasTtl() ? NodeClock.seemsExpiredTo(ttlMillis, now) : 0, now);
+    long seemsExpiredTo = hasTtl() ? NodeClock.seemsExpiredTo(ttlMillis, now) : 0;
+    if (ledger.withholdTo(seemsExpiredTo, NodeClock.misdatedFromMillis(), now)) {
+      order.foundExpired(); // the TTL of the messages behind the withheld ones runs again
+    }
   }
 
   /**

@@ -347,9 +347,12 @@ public final class ChannelLedger {
    * Withholds the messages whose TTL began at or before this time, because they seem expired by a
    * clock that may be wrong; 0 = none. They stay unfinished while others pass them. They are
    * delivered after all if a later call neither covers them nor finds them expired.
+   *
+   * @param misdatedFromMillis messages from this time on are younger than they seem
+   * @return whether a withholding that may have delayed other messages has just ended
    */
-  public void withholdTo(long bornMillis, long nowMillis) {
-    order.withholdTo(bornMillis, nowMillis);
+  public boolean withholdTo(long bornMillis, long misdatedFromMillis, long nowMillis) {
+    return order.withholdTo(bornMillis, misdatedFromMillis, nowMillis);
   }
 
   /**

@@ -41,7 +41,9 @@ import java.util.stream.LongStream;
  * so all later messages with a key wait until it can be read.
  *
  * <p>In any channel, the {@linkplain ChannelLedger#withholdTo withheld} messages wait in the same
- * way, so that a large backlog of them takes little memory. Each holds its key, if it has one.
+ * way, so that a large backlog of them takes little memory. Each holds its key, if it has one. Once
+ * they can delay others, all younger messages are <em>spared</em>: they are not withheld, and do
+ * not expire until a whole TTL after the withholding has ended.
  */
 public final class KeyOrder {
   /** The hash of a message that has no key and is therefore unordered. */
@@ -90,6 +92,8 @@ public final class KeyOrder {
   private long recoveredTo; // the read position at recovery
   private long withholdsTo; // in epoch milliseconds; 0 = no message is to be withheld
   private long withheldTo; // the value above when a message was last withheld; 0 if none is
+  private long sparedAfter = Long.MAX_VALUE; // messages whose TTL began later are spared
+  private long sparedUntil; // Long.MAX_VALUE until the withholding ends
 
   /** Hashes of the ordering keys released since recovery; null once all keys have been reread. */
   private Set<Long> releasedSinceRecovery;
@@ -273,18 +277,44 @@ public final class KeyOrder {
 
   // ---- withheld messages
 
-  void withholdTo(long bornMillis, long nowMillis) {
-    withholdsTo = bornMillis;
+  boolean withholdTo(long bornMillis, long misdatedFromMillis, long nowMillis) {
+    boolean hasEnded = sparedUntil == Long.MAX_VALUE && bornMillis == 0;
+    if (hasEnded) {
+      sparedUntil = nowMillis + ledger.newMessages.ttlMillis;
+    } else if (sparedUntil == Long.MAX_VALUE) {
+      sparedAfter = Math.min(sparedAfter, misdatedFromMillis - 1);
+    } else if (nowMillis >= sparedUntil) {
+      sparedAfter = Long.MAX_VALUE;
+    }
+    withholdsTo = Math.min(bornMillis, sparedAfter);
     if (withheldTo > 0 && waitingCount() == 0) {
       withheldTo = 0;
-    } else if (withheldTo > bornMillis && !isExpired(withheldTo, nowMillis)) {
+    } else if (withheldTo > withholdsTo && !isExpired(withheldTo, nowMillis)) {
       withheldTo = 0;
       forgetKeys();
       markUnknown(); // rereading them releases those that no longer seem expired
     }
+    return hasEnded;
   }
 
-  long withholdsTo() {
+  private void spareYounger() {
+    sparedAfter = withholdsTo;
+    sparedUntil = Long.MAX_VALUE;
+  }
+
+  long sparedAfter() {
+    return sparedAfter;
+  }
+
+  private void noteWithheld() {
+    withheldTo = withholdsTo;
+    if (isOn || isFullOfWithheld()) {
+      spareYounger();
+    }
+  }
+
+  /** The latest start of a TTL for which {@link #withholds} is true; 0 if there is none. */
+  public long withholdsTo() {
     return withholdsTo;
   }
 
@@ -301,9 +331,10 @@ public final class KeyOrder {
       return accept(hash);
     } else if (rule.readsAhead() && !hasRoom()) {
       stoppedAt = offset;
+      spareYounger();
       return false;
     }
-    withheldTo = withholdsTo;
+    noteWithheld();
     take(hash);
     messages.append(1, hash == NO_KEY ? FINISHED : WAITING_FOR_KEY, 0, -1, 0, 0);
     if (hash == NO_KEY) {
@@ -315,13 +346,13 @@ public final class KeyOrder {
   }
 
   void withholdFetched(int slot) {
-    withheldTo = withholdsTo;
     messages.state(slot, WAITING_FOR_KEY);
+    noteWithheld();
   }
 
   /** Withholds a reread message without a key, if it has no slot; returns whether it had none. */
   public boolean withholdReread(long offset) {
-    withheldTo = withholdsTo;
+    noteWithheld();
     return waiting.contains(offset) && unknown.remove(offset);
   }
 

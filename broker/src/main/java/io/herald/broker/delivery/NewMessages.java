@@ -34,7 +34,7 @@ final class NewMessages implements Dispatcher.Allotment {
   /** Messages that were cancelled, redriven or emptied before the channel read them. */
   OffsetRanges cancelled;
 
-  private long ttlMillis; // 0 = messages never expire
+  long ttlMillis; // 0 = messages never expire
   private long now;
   private DeliverySink sink;
   private int given;
@@ -61,7 +61,11 @@ final class NewMessages implements Dispatcher.Allotment {
 
   /** Whether a message that was published or became due at {@code bornMillis} is past the TTL. */
   boolean isExpired(long bornMillis, long nowMillis) {
-    return ttlMillis > 0 && bornMillis <= nowMillis - ttlMillis;
+    return ttlMillis > 0 && bornMillis <= expiredTo(nowMillis);
+  }
+
+  private long expiredTo(long nowMillis) {
+    return Math.min(nowMillis - ttlMillis, order.sparedAfter());
   }
 
   int offer(
@@ -77,7 +81,7 @@ final class NewMessages implements Dispatcher.Allotment {
     long end = base + count;
     boolean isOld = isExpired(publishedMillis, now);
     boolean seemsOld = order.withholds(publishedMillis);
-    long passed = parked.passUpTo(isOld ? now - ttlMillis : seemsOld ? order.withholdsTo() : now);
+    long passed = parked.passUpTo(isOld ? expiredTo(now) : seemsOld ? order.withholdsTo() : now);
     long notBefore = reminders.markers().isEmpty() ? passed : 0; // markers cancel overdue ones too
     int deferral = deferrals.nextWaiting(0, base, notBefore);
     while (messages.end() < end && !mustWait() && !yields(messages.end() - base)) {

@@ -60,7 +60,7 @@ class LedgerOrderTest extends LedgerFixture {
   @Test
   void aMillionWithheldMessagesTakeLittleMemoryAndDelayNoOther() {
     consumer(1, 9);
-    ledger.withholdTo(NOW - 1, NOW);
+    ledger.withholdTo(NOW - 1, Long.MAX_VALUE, NOW);
 
     assertThat(ledger.offer(0, 1_000_000, Deferrals.NONE, NOW - 1, NOW, sink)).isEqualTo(1_000_000);
     offer(1);
@@ -75,13 +75,13 @@ class LedgerOrderTest extends LedgerFixture {
     ledger = new ChannelLedger(LIMITS, stored, new Random(1), new Order(OrderBy.KEY, false, false));
     ledger.order().hashes(offset -> offset < 3 ? 1 : 2);
     consumer(1, 9);
-    ledger.withholdTo(NOW - 1, NOW);
+    ledger.withholdTo(NOW - 1, Long.MAX_VALUE, NOW);
     ledger.offer(0, 2, Deferrals.NONE, NOW - 1, NOW, sink);
     offer(2);
     assertThat(delivered).containsExactly("1:3+1");
 
     ledger.ttl(1);
-    ledger.withholdTo(0, NOW);
+    ledger.withholdTo(0, Long.MAX_VALUE, NOW);
     ledger.order().expire(ledger.order().stalled(0, 2));
     for (long offset : ledger.takeRedeliveries(9, false, NOW)) {
       ledger.redeliver(offset, offset < 2 ? NOW - 1 : NOW, NOW, again);
@@ -90,6 +90,48 @@ class LedgerOrderTest extends LedgerFixture {
 
     assertThat(delivered).containsExactly("1:3+1", "1:2 x1");
     assertThat(ledger.expiredCount()).isEqualTo(2);
+  }
+
+  /** With one key for the whole partition, the fresh message is still unread when it gets old. */
+  @Test
+  void messagesBehindAWithheldOneGetAWholeTtlAfterTheWithholding() {
+    long ttl = 1000;
+    ledger =
+        new ChannelLedger(
+            LIMITS, stored, new Random(1), new Order(OrderBy.PARTITION, false, false));
+    consumer(1, 9);
+    ledger.withholdTo(NOW - ttl, Long.MAX_VALUE, NOW);
+    ledger.offer(0, 1, Deferrals.NONE, NOW - ttl, NOW, sink);
+    assertThat(ledger.offer(1, 2, Deferrals.NONE, NOW, NOW, sink)).isZero();
+
+    long end = NOW + 5 * ttl;
+    ledger.withholdTo(end - ttl, Long.MAX_VALUE, end);
+    assertThat(ledger.order().withholds(NOW)).isFalse();
+    ledger.ttl(ttl);
+    assertThat(ledger.withholdTo(0, Long.MAX_VALUE, end)).isTrue();
+    assertThat(ledger.order().isExpired(NOW - ttl, end)).isTrue();
+    ledger.order().expire(ledger.order().stalled(0, 1));
+
+    ledger.withholdTo(0, Long.MAX_VALUE, end + ttl - 1);
+    ledger.offer(1, 2, Deferrals.NONE, NOW, end + ttl - 1, sink);
+    assertThat(delivered).containsExactly("1:1+1");
+    assertThat(ledger.expiredCount()).isEqualTo(1);
+
+    ledger.withholdTo(0, Long.MAX_VALUE, end + ttl);
+    ledger.offer(2, 1, Deferrals.NONE, NOW, end + ttl, sink);
+    assertThat(ledger.expiredCount()).isEqualTo(2);
+  }
+
+  @Test
+  void withheldMessagesThatDelayNoOtherExtendNoTtl() {
+    consumer(1, 9);
+    ledger.withholdTo(NOW - 1000, Long.MAX_VALUE, NOW);
+    ledger.offer(0, 1, Deferrals.NONE, NOW - 1000, NOW, sink);
+
+    ledger.ttl(1000);
+    ledger.withholdTo(0, Long.MAX_VALUE, NOW + 1000);
+
+    assertThat(ledger.order().isExpired(NOW, NOW + 1000)).isTrue();
   }
 
   @Test

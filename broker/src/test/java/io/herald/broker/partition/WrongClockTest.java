@@ -39,6 +39,8 @@ class WrongClockTest {
   private static final Duration AGE = Duration.ofHours(5); // for retention, TTL and expire-unused
   private static final Duration YEAR = Duration.ofDays(365);
   private static final ChannelName UNUSED = new ChannelName("unused");
+  private static final String OLD = "{\"k\":1,\"age\":\"old\"}";
+  private static final String FRESH = "{\"k\":1,\"age\":\"fresh\"}";
   private static final long LONG = Duration.ofDays(1).toMillis();
 
   private SimulatedClock clock;
@@ -216,6 +218,47 @@ class WrongClockTest {
       Await.until("the old messages have expired", this::expired, count -> count == 5);
       consumer.expectNothing();
     }
+  }
+
+  /** Orders the channel "c" by the field "k", and sets a TTL of five minutes. */
+  private void orderWithShortTtl() {
+    SettingValues ordered = SettingValues.of(Map.of("order-by", "json:k"));
+    world.configure(
+        new TopicConfig(
+            SettingValues.of(Map.of("ttl", "5m")), Map.of(new ChannelName("c"), ordered)));
+  }
+
+  @Test
+  void aFreshMessageDoesNotExpireBehindWithheldOnes() {
+    world.publish(OLD, OLD);
+    restart(Duration.ofHours(8));
+    orderWithShortTtl();
+    world.publish(FRESH);
+    TestConsumer consumer = assertOnlyNewMessagesAreDelivered();
+
+    pass(Duration.ofMinutes(6));
+
+    assertThat(consumer.consume(1)).containsExactly(FRESH);
+    Await.until("the old messages have expired", this::expired, count -> count == 2);
+  }
+
+  /** The fresh message has a time from before the jump, so it seems as old as the other. */
+  @Test
+  void aMessageFromTheMinuteOfAnIgnoredJumpDoesNotExpireBehindAWithheldOne() {
+    orderWithShortTtl();
+    pass(Duration.ofHours(2));
+    world.publish(OLD);
+    pass(Duration.ofSeconds(1));
+    clock.error(Duration.ofHours(8));
+    pass(Duration.ofSeconds(10));
+    world.publish(FRESH);
+    pass(Duration.ofMinutes(1));
+    TestConsumer consumer = assertOnlyNewMessagesAreDelivered();
+
+    pass(Duration.ofMinutes(6));
+
+    assertThat(consumer.consume(1)).containsExactly(FRESH);
+    Await.until("the old message has expired", this::expired, count -> count == 1);
   }
 
   private long expired() {

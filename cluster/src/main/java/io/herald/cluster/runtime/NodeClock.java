@@ -75,6 +75,7 @@ public final class NodeClock {
   private volatile long steadySince; // monotonic time since which the clock has run steadily
   private volatile boolean wasDoubted;
   private volatile int steps;
+  private volatile long misdatedFromMillis = Long.MAX_VALUE;
   private volatile Saved trusted = Saved.NONE; // the last time that was saved while it was trusted
   private boolean lacksDowntime; // set from the saved time at startup; guarded by "this"
 
@@ -169,6 +170,14 @@ public final class NodeClock {
     }
     long bySystem = nowMillis + ignored.nanos() / NANOS_PER_MILLI - ageMillis;
     return Math.max(own, Math.min(bySystem, ignored.beganNanos() / NANOS_PER_MILLI - 1));
+  }
+
+  /**
+   * If this clock is in doubt because it has followed a jump: when it began to ignore that jump.
+   * Data from then on is younger than it seems. Otherwise Long.MAX_VALUE.
+   */
+  public static long misdatedFromMillis() {
+    return isInDoubt() ? node.misdatedFromMillis : Long.MAX_VALUE;
   }
 
   /** The epoch millisecond at which data written at {@code sinceMillis} may expire. */
@@ -317,6 +326,7 @@ public final class NodeClock {
   private synchronized void beginDoubt() {
     steadySince = monotonic.getAsLong();
     wasDoubted = true;
+    misdatedFromMillis = Long.MAX_VALUE;
   }
 
   long now() {
@@ -367,6 +377,7 @@ public final class NodeClock {
       onJump(distance, read);
     } else if (read - known.since() >= JUMP_CONFIRMED_AFTER) {
       beginDoubt(); // suspend expiry before any thread sees the new time
+      misdatedFromMillis = known.beganNanos() / NANOS_PER_MILLI;
       last.set(new Sample(now, read, false));
       jump = null;
       lacksDowntime = false;

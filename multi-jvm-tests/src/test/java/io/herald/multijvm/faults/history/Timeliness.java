@@ -52,6 +52,9 @@ final class Timeliness {
     // A skewed clock may have dated the message, and a paused channel expires nothing.
     long ttlAgo = sent - late - Math.min(ttl, NodeClock.ERROR_MAX.toMillis());
     long calm = limits.clocksApart().isZero() ? sent - late : ttlAgo;
+    if (channel.mayBeOrdered(ttlAgo - ttl, at)) {
+      calm = ttlAgo - ttl; // if a start made it withhold messages, the others' TTL began again
+    }
     if (sent > expiry + late
         && !history.isDisrupted(topic, calm, at)
         && !channel.isPaused.mayBe(true, ttlAgo, at)) {
