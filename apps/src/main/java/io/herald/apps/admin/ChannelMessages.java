@@ -82,7 +82,7 @@ final class ChannelMessages {
     responses.requireAll();
   }
 
-  /** A table row; {@code state} is "blocked", "waiting_for_key" or empty. */
+  /** A table row; {@code state} is "blocked", "waiting_for_key", "withheld" or empty. */
   private record Row(
       String id,
       Instant at,
@@ -96,7 +96,10 @@ final class ChannelMessages {
       return new Row(
           message.path("id").asText(),
           message.has(timeField) ? Instant.parse(message.path(timeField).asText()) : null,
-          message.path("state").asText().replaceFirst("^(?!blocked|waiting_for_key).*", ""),
+          message
+              .path("state")
+              .asText()
+              .replaceFirst("^(?!blocked|waiting_for_key|withheld).*", ""),
           message.path("attempts").asLong(),
           message.path("key").asText(""),
           message.path("client_id").asText(""),

@@ -275,7 +275,7 @@ final class Delivery {
    * Enforces the TTL and the limit on delays, unless the clock, which has just been read, is in
    * doubt.
    */
-  private void applyTimeLimits(long now) {
+  void applyTimeLimits(long now) {
     ledger.trustClock(NodeClock.isTrusted(), now);
     ledger.ttl(hasTtl() && NodeClock.mayExpire(ttlMillis) ? ttlMillis : 0);
     long seemsExpiredTo = hasTtl() ? NodeClock.seemsExpiredTo(ttlMillis, now) : 0;

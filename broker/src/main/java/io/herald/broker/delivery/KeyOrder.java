@@ -771,8 +771,8 @@ public final class KeyOrder {
 
   // ---- inspection
 
-  /** The number of messages that wait for their key. */
-  int waitingCount() {
+  /** The number of messages that wait for their key, or are withheld. */
+  public int waitingCount() {
     return waiting.size() + messages.count(WAITING_FOR_KEY);
   }
 
@@ -827,7 +827,7 @@ public final class KeyOrder {
   Ordering totals() {
     int idle = unstored.size() + storing.size() - awaited;
     return new Ordering(
-        keys.size() - idle, waitingCount(), messages.count(BLOCKED), isLimitReached());
+        keys.size() - idle, isOn ? waitingCount() : 0, messages.count(BLOCKED), isLimitReached());
   }
 
   List<KeyQueue> busiest(int max) {

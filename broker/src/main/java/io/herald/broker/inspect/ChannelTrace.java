@@ -28,6 +28,8 @@ import java.util.Set;
  * @param outcome how a message in the state {@link State#FINISHED} has ended
  * @param reason why it is blocked or being dead-lettered
  * @param mayBeDeadLettered whether the channel no longer knows if it has dead-lettered the message
+ * @param isWithheld whether it seems past its TTL while the clock is in doubt. This is not a state,
+ *     because a node of an earlier release must be able to read the trace
  */
 public record ChannelTrace(
     ChannelName channel,
@@ -41,7 +43,8 @@ public record ChannelTrace(
     List<TraceEvent> timeline,
     Optional<Outcome> outcome,
     Optional<String> reason,
-    boolean mayBeDeadLettered) {
+    boolean mayBeDeadLettered,
+    boolean isWithheld) {
 
   private static final Set<State> UNDELIVERED =
       Set.of(
@@ -67,6 +70,7 @@ public record ChannelTrace(
         timeline,
         Optional.empty(),
         Optional.empty(),
+        false,
         false);
   }
 
@@ -75,7 +79,9 @@ public record ChannelTrace(
    * finished it, either from the channel's cursor or from the timeline.
    */
   public String word() {
-    if (state != State.FINISHED) {
+    if (isWithheld) {
+      return "withheld";
+    } else if (state != State.FINISHED) {
       return state.name().toLowerCase(Locale.ROOT);
     }
     Outcome known = outcome.orElse(Outcome.ENDED);
@@ -91,6 +97,10 @@ public record ChannelTrace(
   }
 
   ChannelTrace with(List<TimelineEntry> happened) {
+    return with(happened.stream().map(TraceEvent::of).toList(), isWithheld);
+  }
+
+  private ChannelTrace with(List<TraceEvent> events, boolean withheld) {
     return new ChannelTrace(
         channel,
         state,
@@ -100,10 +110,18 @@ public record ChannelTrace(
         remoteAddress,
         sinceMillis,
         untilMillis,
-        happened.stream().map(TraceEvent::of).toList(),
+        events,
         outcome,
         reason,
-        mayBeDeadLettered);
+        mayBeDeadLettered,
+        withheld);
+  }
+
+  /** Shows a waiting message as withheld if its TTL began at or before {@code withheldTo}. */
+  ChannelTrace withheldIfOld(long bornMillis, long withheldTo) {
+    boolean isWaiting =
+        UNDELIVERED.contains(state) && state != State.HELD && state != State.DEFERRED;
+    return isWaiting && bornMillis <= withheldTo ? with(timeline, true) : this;
   }
 
   /** Adds what only the log knows about an unread message: its due time and earlier attempts. */
@@ -124,6 +142,7 @@ public record ChannelTrace(
         timeline,
         Optional.empty(),
         Optional.empty(),
+        false,
         false);
   }
 
@@ -150,7 +169,8 @@ public record ChannelTrace(
         List.of(),
         Optional.of(ending.outcome()),
         Optional.empty(),
-        mayBeDeadLettered);
+        mayBeDeadLettered,
+        false);
   }
 
   /** The trace of a message that is for another channel. */

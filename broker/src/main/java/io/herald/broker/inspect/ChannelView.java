@@ -70,6 +70,7 @@ public final class ChannelView {
         List.of(),
         Optional.empty(),
         Optional.of(view.failureReason(offset)).filter(why -> !why.isEmpty()),
+        false,
         false);
   }
 
@@ -99,7 +100,7 @@ public final class ChannelView {
           case READY -> traced(ready(end));
           case INFLIGHT -> traced(view.inFlight(end));
           case DEFERRED -> deferred(end);
-          case WAITING_FOR_KEY -> traced(view.waitingForKey(end));
+          case WAITING_FOR_KEY -> traced(view.waitingForKey((int) Math.min(end, total)));
           case BLOCKED -> traced(view.blocked(end));
           case GAVE_UP -> traced(channel.gaveUp());
         };
@@ -108,7 +109,8 @@ public final class ChannelView {
         messages.skip(passed).limit(limit).toList(),
         total,
         isPartial,
-        channel.ledger().reminders().markers());
+        channel.ledger().reminders().markers(),
+        channel.ledger().order().withholdsTo());
   }
 
   private Stream<Peeked> traced(long[] offsets) {
@@ -171,7 +173,12 @@ public final class ChannelView {
   private record Deferral(long offset, long dueMillis) {}
 
   /** A page of messages and their total count. If {@code isPartial}, the page may have gaps. */
-  record Listed(List<Peeked> messages, long total, boolean isPartial, CanceledKeys markers) {}
+  record Listed(
+      List<Peeked> messages,
+      long total,
+      boolean isPartial,
+      CanceledKeys markers,
+      long withheldTo) {}
 
   /** A message whose body has not been read yet. */
   record Peeked(long offset, ChannelTrace trace) {}

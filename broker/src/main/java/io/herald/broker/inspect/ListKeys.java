@@ -62,6 +62,11 @@ public record ListKeys(int partition, ChannelName channel, int limit)
     private BusyKey named(String text) {
       return new BusyKey(text, waiting, isAtLimit, id, trace, reason);
     }
+
+    BusyKey withheldIfOld(long bornMillis, long withheldTo) {
+      return new BusyKey(
+          key, waiting, isAtLimit, id, trace.withheldIfOld(bornMillis, withheldTo), reason);
+    }
   }
 
   @Override
@@ -79,11 +84,17 @@ public record ListKeys(int partition, ChannelName channel, int limit)
     int index = access.id().index();
     String orderBy = access.topic().orderBy(channel).toString();
     access.when(
-        access.<KeysListed>visit(
-            channel, replyTo, (inChannel, seen) -> seen.complete(list(index, orderBy, inChannel))),
+        access.<Found>visit(
+            channel,
+            replyTo,
+            (in, seen) ->
+                seen.complete(
+                    new Found(list(index, orderBy, in), in.ledger().order().withholdsTo()))),
         replyTo,
-        listed -> name(access, listed, replyTo));
+        found -> name(access, found.listed(), found.withheldTo(), replyTo));
   }
+
+  private record Found(KeysListed listed, long withheldTo) {}
 
   private KeysListed list(int index, String orderBy, ChannelAccess access) {
     LedgerView ledger = access.ledger().view();
@@ -113,12 +124,14 @@ public record ListKeys(int partition, ChannelName channel, int limit)
         processable);
   }
 
-  private void name(PartitionAccess access, KeysListed listed, ReplyTarget replyTo) {
+  private void name(
+      PartitionAccess access, KeysListed listed, long withheldTo, ReplyTarget replyTo) {
     long[] offsets =
         listed.keys().stream().mapToLong(key -> MessageId.offset(key.id())).sorted().toArray();
     OrderingKeys keys = OrderingKeys.of(access.topic().orderBy(channel));
     Map<Long, String> texts = new HashMap<>();
-    new MessageReader(access, offsets, 0, Long.MAX_VALUE)
+    var reader = new MessageReader(access, offsets, 0, Long.MAX_VALUE);
+    reader
         .toleratingOutage()
         .visiting((batch, offset) -> texts.put(offset, keys.text(batch, offset)))
         .read(
@@ -127,6 +140,7 @@ public record ListKeys(int partition, ChannelName channel, int limit)
               List<BusyKey> named =
                   listed.keys().stream()
                       .map(key -> key.named(texts.getOrDefault(MessageId.offset(key.id()), "")))
+                      .map(key -> key.withheldIfOld(reader.bornMillis(key.id()), withheldTo))
                       .toList();
               replyTo.answer(
                   new KeysListed(listed.orderBy(), listed.totals(), named, listed.processable()));

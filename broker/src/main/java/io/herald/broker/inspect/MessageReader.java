@@ -8,11 +8,14 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
+import io.herald.protocol.message.MessageId;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -32,6 +35,7 @@ public final class MessageReader {
   private final int bodyBytesMax;
   private final long totalBytesMax;
   private final List<StoredMessage> messages = new ArrayList<>();
+  private final Map<Long, Long> born = new HashMap<>();
   private final List<Long> lost = new ArrayList<>();
   private final List<Long> unreadable = new ArrayList<>();
   private ObjLongConsumer<MessageBatch> visitor = (found, offset) -> {};
@@ -60,6 +64,11 @@ public final class MessageReader {
   MessageReader visiting(ObjLongConsumer<MessageBatch> each) {
     visitor = each;
     return this;
+  }
+
+  /** When the TTL of a message began; Long.MAX_VALUE unless it has been read. */
+  long bornMillis(long id) {
+    return born.getOrDefault(MessageId.offset(id), Long.MAX_VALUE);
   }
 
   /** Reports messages as unreadable, instead of failing, if the archive fails or is slow. */
@@ -162,6 +171,7 @@ public final class MessageReader {
       walkedOffset = offset;
       StoredMessage message = StoredMessage.of(batch, walkedPosition, offset, bodyBytesMax);
       messages.add(message);
+      born.put(offset, batch.deliverableMillis(offset));
       visitor.accept(batch, offset);
       bytes += message.shownBytes();
     } else {

@@ -120,13 +120,19 @@ public record PeekChannel(
   private void read(PartitionAccess access, int passed, Listed listed, ReplyTarget replyTo) {
     List<Peeked> found = listed.messages();
     List<Peeked> peeked = found.subList(0, Math.min(limit, found.size()));
-    new MessageReader(
-            access, peeked.stream().mapToLong(Peeked::offset).toArray(), bodyBytesMax, BYTES_MAX)
-        .toleratingOutage()
-        .read(replyTo, read -> replyTo.answer(answer(access.id().index(), passed, listed, read)));
+    var reader =
+        new MessageReader(
+                access,
+                peeked.stream().mapToLong(Peeked::offset).toArray(),
+                bodyBytesMax,
+                BYTES_MAX)
+            .toleratingOutage();
+    int index = access.id().index();
+    reader.read(replyTo, read -> replyTo.answer(answer(index, passed, listed, reader, read)));
   }
 
-  private ChannelPeek answer(int index, int passed, Listed listed, MessagesRead read) {
+  private ChannelPeek answer(
+      int index, int passed, Listed listed, MessageReader reader, MessagesRead read) {
     List<Peeked> peeked = listed.messages();
     Map<Long, Integer> places = new HashMap<>();
     peeked.forEach(each -> places.put(each.offset(), places.size()));
@@ -138,6 +144,7 @@ public record PeekChannel(
       boolean isLater = state == PeekState.READY && trace.state() == State.DEFERRED;
       boolean isCanceled = !trace.checkedAgainst(listed.markers(), message).equals(trace);
       if (message.isFor(channel) && !isLater && !isCanceled) {
+        trace = trace.withheldIfOld(reader.bornMillis(message.id()), listed.withheldTo());
         entries.add(new ChannelPeek.Entry(message, trace, passed + place));
       }
     }

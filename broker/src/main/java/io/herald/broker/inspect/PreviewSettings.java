@@ -269,7 +269,7 @@ public record PreviewSettings(
     long expired =
         unfinishedBelow(channel, expiredTo) - dueAfter(channel, expiredTo, cut.cutoffMillis());
     long unread = unfinished - unfinishedBelow(channel, channel.ledger().readOffset());
-    long skipped = unread + channel.ledger().view().ordering().waitingForKey();
+    long skipped = unread + channel.ledger().order().waitingCount();
     boolean finishesUnwanted =
         after.unwanted() == Unwanted.FINISH
             && was.unwanted() != Unwanted.FINISH

@@ -29,20 +29,20 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
   @Override
   public void handle(PartitionAccess partition, ReplyTarget replyTo) {
     long[] offset = {MessageId.offset(id)};
-    new MessageReader(partition, offset, bodyBytesMax, Long.MAX_VALUE)
-        .read(
-            replyTo,
-            read -> {
-              if (read.messages().isEmpty()) {
-                replyTo.reject(StoredMessage.notFound(id, partition));
-              } else {
-                traceInChannels(partition, read.messages().get(0), replyTo);
-              }
-            });
+    var reader = new MessageReader(partition, offset, bodyBytesMax, Long.MAX_VALUE);
+    reader.read(
+        replyTo,
+        read -> {
+          if (read.messages().isEmpty()) {
+            replyTo.reject(StoredMessage.notFound(id, partition));
+          } else {
+            traceInChannels(partition, read.messages().get(0), reader.bornMillis(id), replyTo);
+          }
+        });
   }
 
   private void traceInChannels(
-      PartitionAccess partition, StoredMessage message, ReplyTarget replyTo) {
+      PartitionAccess partition, StoredMessage message, long bornMillis, ReplyTarget replyTo) {
     long offset = MessageId.offset(id);
     partition.<ChannelTrace>visitAll(
         replyTo,
@@ -56,6 +56,7 @@ public record TraceMessage(long id, int bodyBytesMax) implements PartitionReques
                                 .trace(offset, message.dueMillis())
                                 .completedBy(message, NodeClock.millis())
                                 .checkedAgainst(channel.ledger().reminders().markers(), message)
+                                .withheldIfOld(bornMillis, channel.ledger().order().withholdsTo())
                                 .with(happened)
                             : ChannelTrace.notFor(name))),
         traces -> replyTo.answer(new MessageTrace(message, traces)));

@@ -4,8 +4,18 @@ import static io.herald.broker.partition.PartitionWorld.TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
+import io.herald.broker.inspect.ChannelTrace;
+import io.herald.broker.inspect.ListKeys;
+import io.herald.broker.inspect.ListKeys.KeysListed;
+import io.herald.broker.inspect.PeekChannel;
+import io.herald.broker.inspect.PeekChannel.ChannelPeek;
+import io.herald.broker.inspect.PeekState;
+import io.herald.broker.inspect.TraceMessage;
+import io.herald.broker.inspect.TraceMessage.MessageTrace;
 import io.herald.broker.partition.PartitionWorld.Limits;
+import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
+import io.herald.broker.request.TopicRequest;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.journal.RestoreMark;
@@ -259,6 +269,44 @@ class WrongClockTest {
 
     assertThat(consumer.consume(1)).containsExactly(FRESH);
     Await.until("the old message has expired", this::expired, count -> count == 1);
+  }
+
+  @Test
+  void withheldMessagesAreListedAndTracedAsSuch() {
+    long id = world.expectAppended(world.append(0, List.of("a", "b"))).firstId();
+    restart(Duration.ofHours(8));
+    assertOnlyNewMessagesAreDelivered();
+
+    assertThat(listed(PeekState.READY)).containsExactly("withheld", "withheld");
+    assertThat(listed(PeekState.WAITING_FOR_KEY)).isEmpty();
+    assertThat(world.stats("c").total(Count.WAITING_FOR_KEY)).isZero();
+    assertThat(ask(new TraceMessage(id, 0), MessageTrace.class).channels())
+        .as("in the channel that has read it, and in the one that has not")
+        .map(ChannelTrace::word)
+        .containsExactly("withheld", "withheld");
+  }
+
+  @Test
+  void aFreshMessageIsListedAsWaitingForTheKeyOfAWithheldOne() {
+    world.publish(OLD, OLD);
+    restart(Duration.ofHours(8));
+    orderWithShortTtl();
+    world.publish(FRESH);
+    assertOnlyNewMessagesAreDelivered();
+
+    assertThat(listed(PeekState.READY)).containsExactly("withheld", "withheld", "waiting_for_key");
+    assertThat(ask(new ListKeys(0, new ChannelName("c"), 9), KeysListed.class).keys())
+        .map(key -> key.trace().word())
+        .containsExactly("withheld");
+  }
+
+  private List<String> listed(PeekState state) {
+    var all = PeekChannel.all(new ChannelName("c"), state, 9, 9, Map.of());
+    return ask(all, ChannelPeek.class).entries().stream().map(each -> each.trace().word()).toList();
+  }
+
+  private <T> T ask(TopicRequest request, Class<T> result) {
+    return result.cast(((PartitionReply.Answered) world.ask(request)).answer());
   }
 
   private long expired() {

@@ -312,6 +312,7 @@ class BrokerSerializerTest {
             List.of(),
             Optional.of(Outcome.GAVE_UP),
             empty(),
+            false,
             false);
     var message =
         new StoredMessage(
@@ -359,6 +360,7 @@ class BrokerSerializerTest {
                   List.of(),
                   empty(),
                   empty(),
+                  false,
                   false),
               n));
     }

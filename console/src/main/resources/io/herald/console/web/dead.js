@@ -219,7 +219,7 @@ function whyNotFound(poll) {
   return poll.value.next ? 'The dead letter is not among the oldest ones, which are all that this page searches.' : GONE;
 }
 
-const UNFINISHED = ['held', 'unread', 'waiting', 'waiting_for_key', 'blocked', 'fetching', 'in_flight', 'deferred', 'dead_lettering'];
+const UNFINISHED = ['held', 'unread', 'waiting', 'waiting_for_key', 'withheld', 'blocked', 'fetching', 'in_flight', 'deferred', 'dead_lettering'];
 const GONE = 'The dead letter has been redriven or discarded.';
 
 /** @param note why it cannot be redriven; empty if it can */

@@ -13,6 +13,7 @@ export const STATES = {
   dead_lettering: 'being moved to the dead-letter topic', expired: 'expired before delivery', unread: 'not reached yet',
   held: 'held because the topic is paused', before_start: 'older than the channel',
   waiting_for_key: 'waiting for an earlier message with the same key', blocked: 'failed and blocking its key',
+  withheld: 'withheld, because it seems expired while the clock is in doubt',
   gave_up: 'probably discarded by the client', ended: 'ended, outcome unknown', canceled: 'canceled', redriven: 'redriven',
   filtered: 'filtered out', emptied: 'emptied', skipped: 'skipped', dropped: 'dropped', lost: 'lost'
 };

@@ -130,7 +130,7 @@ schemas:
       after: string About 200 bytes; ends with an ellipsis if the body continues.
   MessageState:
     fields:
-      state: enum(before_start,held,unread,waiting,waiting_for_key,blocked,fetching,in_flight,deferred,other_channel,dead_lettering,finished,dead_lettered,expired,gave_up,canceled,redriven,filtered,emptied,skipped,dropped,lost,ended) Only `finished` means that a consumer finished it; `ended` means that the outcome is unknown.
+      state: enum(before_start,held,unread,waiting,waiting_for_key,withheld,blocked,fetching,in_flight,deferred,other_channel,dead_lettering,finished,dead_lettered,expired,gave_up,canceled,redriven,filtered,emptied,skipped,dropped,lost,ended) Only `finished` means that a consumer finished it; `ended` means that the outcome is unknown.
       attempts?: integer The number of deliveries.
       deferred_until?: time
       client_id?: string The client that has the message in flight.

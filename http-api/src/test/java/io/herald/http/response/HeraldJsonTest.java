@@ -37,6 +37,7 @@ class HeraldJsonTest {
             timeline,
             empty(),
             empty(),
+            false,
             false));
   }
 
