@@ -29,6 +29,7 @@ import io.herald.persistence.cursor.CursorEvent.CursorOpened;
 import io.herald.persistence.cursor.CursorEvent.CursorSeeked;
 import io.herald.persistence.cursor.CursorState;
 import io.herald.persistence.cursor.OffsetRanges;
+import io.herald.persistence.cursor.StoredOutcomes;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.testkit.Await;
 import java.time.Duration;
@@ -37,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -127,10 +129,20 @@ class ChannelCursorTest {
       actor.tell(
           new Run(
               life -> {
-                life.ledger.skipUnread(offset);
+                finishUnread(life.ledger, offset);
                 life.cursor.drain(life.ledger, () -> life.answers.ref().tell(Done.getInstance()));
               }));
       answers.expectMessage(TIMEOUT, Done.getInstance());
+    }
+
+    private static void finishUnread(ChannelLedger ledger, long to) {
+      long from = ledger.readOffset();
+      ledger.addConsumer(2, 60_000, 0, Proximity.ZONE);
+      ledger.ready(2, (int) (to - from));
+      ledger.offer(from, (int) (to - from), Deferrals.NONE, 1, 1, (consumer, first, count) -> {});
+      // Consumer 1, which some tests add, may have got a part of them.
+      LongStream.range(from, to).forEach(at -> ledger.finish(ledger.isInFlight(2, at) ? 2 : 1, at));
+      ledger.removeConsumer(2);
     }
 
     StoredCursor stored() {
@@ -230,6 +242,25 @@ class ChannelCursorTest {
     second.stop();
   }
 
+  /** A cursor without the number that each flush gives its outcomes. */
+  private static CursorState unnumbered(CursorState state) {
+    StoredOutcomes all = state.outcomes();
+    return new CursorState(
+        state.ackFloor(),
+        state.acked(),
+        state.readTo(),
+        state.pending(),
+        state.retired(),
+        state.replayedTo(),
+        state.counters(),
+        state.parked(),
+        state.flushNumber(),
+        state.seeks(),
+        new StoredOutcomes(0, all.unknownTo(), all.unsure(), all.byOutcome()),
+        state.reasons(),
+        state.leases());
+  }
+
   @Test
   void aSeekSurvivesARestartEvenIfItsFirstWriteFails() {
     Life first = start(0, 1000);
@@ -241,11 +272,11 @@ class ChannelCursorTest {
             life -> life.cursor.seek(life.ledger, Seek.skipTo(200), life.answers.ref()::tell));
     assertThat(sought).isEqualTo(StatusReply.ack());
     CursorState replaying = CursorState.startingAt(0).apply(new CursorSeeked(200, 500, false));
-    assertThat(first.stored().cursor()).contains(replaying);
+    assertThat(first.stored().cursor().map(ChannelCursorTest::unnumbered)).contains(replaying);
     assertThat(first.progress.get()).isEqualTo(200);
     first.stop();
     Life second = start(0, 1000);
-    assertThat(second.state()).isEqualTo(replaying);
+    assertThat(unnumbered(second.state())).isEqualTo(replaying);
     second.stop();
   }
 
@@ -256,7 +287,7 @@ class ChannelCursorTest {
     first.finishTo(100);
     first.stop();
     Life second = start(0, 80);
-    assertThat(second.state()).isEqualTo(CursorState.startingAt(80));
+    assertThat(unnumbered(second.state())).isEqualTo(CursorState.startingAt(80));
     second.stop();
   }
 
@@ -291,7 +322,8 @@ class ChannelCursorTest {
     life.state();
     JOURNAL.failNextPersisted(id);
     life.finishTo(10);
-    assertThat(life.stored().cursor()).contains(CursorState.startingAt(10));
+    assertThat(life.stored().cursor().map(ChannelCursorTest::unnumbered))
+        .contains(CursorState.startingAt(10));
     life.stop();
   }
 
@@ -361,7 +393,7 @@ class ChannelCursorTest {
     Await.until("old events are deleted", () -> JOURNAL.persistedInStorage(id).size() < 1600);
     first.stop();
     Life second = start(0, 10_000);
-    assertThat(second.state()).isEqualTo(CursorState.startingAt(3500));
+    assertThat(unnumbered(second.state())).isEqualTo(CursorState.startingAt(3500));
     second.stop();
   }
 }
