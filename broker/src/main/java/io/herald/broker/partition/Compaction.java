@@ -2,11 +2,8 @@ package io.herald.broker.partition;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.Behavior;
-import akka.actor.typed.javadsl.ActorContext;
 import akka.actor.typed.javadsl.Behaviors;
 import io.herald.broker.api.NeededMessages;
-import io.herald.broker.api.PartitionProtocol;
-import io.herald.broker.history.HistoryReader;
 import io.herald.broker.partition.SegmentPlanner.Compact;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Usage;
@@ -14,7 +11,6 @@ import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
-import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import io.herald.persistence.partition.SegmentState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -52,24 +48,18 @@ import java.util.stream.Collectors;
 final class Compaction {
   private static final int EVENTS_PER_WRITE = 100;
 
-  private final ActorContext<PartitionProtocol.Command> context;
-  private final TopicContext shared;
-  private final PartitionId id;
   private final PartitionLog log;
   private final PartitionChannels channels;
-  private final HistoryReader history;
+
   private final Map<Long, Usage> measured = new HashMap<>(); // by segment number
   private boolean isFailing;
   private boolean isIncomplete;
   private Run run; // null while idle
 
-  Compaction(PartitionLog log, PartitionChannels channels, HistoryReader history) {
-    this.context = log.context;
-    this.shared = log.shared;
-    this.id = log.id;
+  Compaction(PartitionLog log, PartitionChannels channels) {
+
     this.log = log;
     this.channels = channels;
-    this.history = history;
   }
 
   /** Supplies the next compaction step; empty if there is nothing left to do. */
@@ -113,7 +103,7 @@ final class Compaction {
   }
 
   private void next(Optional<NeededMessages> needed) {
-    log.cleaner().blockBelow(0);
+    log.cleaner.blockBelow(0);
     Optional<Compact> step = run.planner.next(needed.map(this::needs), run.freedBytes);
     isIncomplete = step.isPresent();
     if (step.isEmpty()) {
@@ -137,7 +127,7 @@ final class Compaction {
       case REWRITE -> {
         // Reject seeks into the segment from now on. Then ask the channels again which messages
         // they need, because a channel may have been rewound since the last query.
-        log.cleaner().blockBelow(segment.endOffset());
+        log.cleaner.blockBelow(segment.endOffset());
         when(channels.needed(), again -> copy(segment, again));
       }
     }
@@ -152,7 +142,7 @@ final class Compaction {
   }
 
   private NeededReader reader(Segment segment, NeededMessages needed) {
-    return new NeededReader(history, log::locate, segment, needed);
+    return new NeededReader(log.reader, log::locate, segment, needed);
   }
 
   private <T> void when(CompletionStage<T> stage, Consumer<T> next) {
@@ -171,22 +161,21 @@ final class Compaction {
   /** Logs a failed compaction. Retries are frequent, so only the first failure is a warning. */
   private void logFailure(Throwable failure) {
     if (isFailing || log.isDown() || !(BrokerException.unwrap(failure) instanceof IOException)) {
-      context.getLog().debug("partition {}: cannot compact old segments", id, failure);
+      log.logger().debug("partition {}: cannot compact old segments", log.id, failure);
       return;
     }
     isFailing = true;
-    context
-        .getLog()
+    log.logger()
         .warn(
             "partition {}: cannot compact old segments to reclaim their space; retrying: {}",
-            id,
+            log.id,
             BrokerException.unwrap(failure).getMessage());
   }
 
   private void end() {
     Run ended = run;
     run = null;
-    log.cleaner().blockBelow(0);
+    log.cleaner.blockBelow(0);
     ended.onEnd.accept(ended.freedBytes);
   }
 
@@ -198,7 +187,7 @@ final class Compaction {
       return;
     }
     NeededReader reader = reader(old, needed);
-    log.cleaner().blockBelow(reader.completeFrom());
+    log.cleaner.blockBelow(reader.completeFrom());
     when(
         reader.nextChunk(),
         first -> {
@@ -215,7 +204,8 @@ final class Compaction {
     Runnable write =
         () -> {
           CompletableFuture<SegmentState> written = new CompletableFuture<>();
-          context.spawnAnonymous(writer(id.segmentPersistenceId(number), reader, first, written));
+          log.context.spawnAnonymous(
+              writer(log.id.segmentPersistenceId(number), reader, first, written));
           when(written, state -> replace(old, number, state, reader));
         };
     log.persist(List.of(new CarryOverStarted(number)), write, this::end);
@@ -231,7 +221,7 @@ final class Compaction {
         own -> {
           ActorRef<LogSegment.Write> segment =
               own.spawn(
-                  LogSegment.create(persistenceId, shared.plugins(), own.getSelf().narrow()),
+                  LogSegment.create(persistenceId, log.shared.plugins(), own.getSelf().narrow()),
                   "log");
           return Behaviors.receiveMessage(
               reply -> {
@@ -257,7 +247,7 @@ final class Compaction {
   /** Takes the batches for the next write, which must fit one Raft entry or Cassandra mutation. */
   private List<MessagesAppended> nextWrite(Queue<MessageBatch> batches) {
     List<MessagesAppended> events = new ArrayList<>();
-    long room = shared.store().batchBytesMax();
+    long room = log.shared.store().batchBytesMax();
     do {
       room -= batches.element().sizeBytes();
       events.add(new MessagesAppended(batches.remove()));
@@ -279,7 +269,7 @@ final class Compaction {
 
   private void replace(Segment old, long number, SegmentState state, NeededReader reader) {
     if (log.manifest().segments().stream().noneMatch(each -> each.number() == old.number())
-        || log.cleaner().isBeingDeleted(old)) {
+        || log.cleaner.isBeingDeleted(old)) {
       end(); // the original is already being deleted; housekeeping deletes the copy
       return;
     }
@@ -299,7 +289,7 @@ final class Compaction {
           run.freedBytes += old.bytes() - state.bytes();
           next(Optional.empty());
         };
-    log.cleaner().replace(event, replaced, this::end);
+    log.cleaner.replace(event, replaced, this::end);
   }
 
   private record ChunkRead(SegmentState state) {}

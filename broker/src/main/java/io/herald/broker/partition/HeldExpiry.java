@@ -1,14 +1,9 @@
 package io.herald.broker.partition;
 
-import akka.Done;
-import akka.stream.Materializer;
-import io.herald.broker.history.HistoryReader;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.cluster.runtime.NodeRuntime;
 import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.MessageBatch;
 import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /**
@@ -71,11 +66,9 @@ final class HeldExpiry {
       read();
     } else if (next < wakeMillis && wait < log.shared.store().retentionCheckInterval().toMillis()) {
       wakeMillis = next;
-      log.whenIfEver(
-          NodeRuntime.current()
-              .completeAfter(
-                  Duration.ofMillis(wait), new CompletableFuture<>(), Done.getInstance()),
-          (done, never) -> {
+      log.after(
+          Duration.ofMillis(wait),
+          () -> {
             wakeMillis = wakeMillis == next ? NEVER : wakeMillis;
             proceed();
           });
@@ -89,12 +82,9 @@ final class HeldExpiry {
     readMillis = now;
     var search =
         new Search(log.restores(), held.firstOffset(), NodeClock.mayExpire(ttl) ? now - ttl : 0);
-    var materializer = Materializer.matFromSystem(log.context.getSystem());
-    var reader =
-        new HistoryReader(log.shared.history(), log.shared.archive(), materializer, log.id.topic());
     long tail = log.tail();
     log.when(
-        log.history(reader).scan(search.offset, search),
+        log.history().scan(search.offset, search),
         (done, failure) -> {
           isReading = false;
           boolean isSameTtl = held.ttlMillis() == ttl;

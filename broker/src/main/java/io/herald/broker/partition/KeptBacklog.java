@@ -93,7 +93,7 @@ final class KeptBacklog {
     if (loan != null
         && channels.stream().anyMatch(each -> loan.isFor(each) && each.finishedTo() >= loan.to)) {
       if (loan.keptTo < loan.to) { // however old it is, it stays for another retention age
-        log.cleaner().keepDiscarded(loan.keptTo, () -> {});
+        log.cleaner.keepDiscarded(loan.keptTo, () -> {});
       }
       change(waiting.keepingOnlyBelow(loan.keptTo));
       loan = null;

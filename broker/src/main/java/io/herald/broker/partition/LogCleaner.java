@@ -1,8 +1,6 @@
 package io.herald.broker.partition;
 
 import akka.Done;
-import akka.actor.typed.javadsl.ActorContext;
-import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.cluster.leadership.LeadershipLostException;
@@ -10,7 +8,6 @@ import io.herald.cluster.runtime.NodeClock;
 import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
-import io.herald.persistence.partition.PartitionId;
 import io.herald.persistence.partition.Segment;
 import java.time.Duration;
 import java.time.Instant;
@@ -44,9 +41,6 @@ final class LogCleaner {
 
   private static final Duration PURGE_AGAIN_AFTER = Duration.ofSeconds(1);
 
-  private final ActorContext<PartitionProtocol.Command> context;
-  private final TopicContext shared;
-  private final PartitionId id;
   private final KeptState<ManifestEvent, ManifestState> manifest;
   private final PartitionLog log;
   private final Set<Long> unlisting = new HashSet<>(); // being removed from the manifest
@@ -58,9 +52,7 @@ final class LogCleaner {
   private long blockedBelow; // messages below this offset are being compacted
 
   LogCleaner(PartitionLog log) {
-    this.context = log.context;
-    this.shared = log.shared;
-    this.id = log.id;
+
     this.manifest = log.manifest;
     this.log = log;
   }
@@ -68,14 +60,13 @@ final class LogCleaner {
   /** Logs how long the messages restored from a backup will be retained. */
   void warnOfRestoredHistory(long nowMillis) {
     if (log.storedBytes() > 0) {
-      context
-          .getLog()
+      log.logger()
           .warn(
               "partition {} was restored from a backup or from its last surviving replica."
                   + " Its finished messages are kept for another retention-age, until {};"
                   + " raise that setting to keep them longer."
                   + " Message IDs skip ahead, so that no ID is issued twice",
-              id,
+              log.id,
               Instant.ofEpochSecond((nowMillis + log.rules().retention().ageMillis()) / 1000));
     }
   }
@@ -165,7 +156,7 @@ final class LogCleaner {
   }
 
   private boolean isDiskFull() {
-    return shared.reserve().rejection(log.key) != null;
+    return log.shared.reserve().rejection(log.key) != null;
   }
 
   /** The segments that the manifest no longer lists, and whose data may still exist. */
@@ -201,7 +192,8 @@ final class LogCleaner {
   private void persistRemoval(ManifestEvent event, Runnable onPersisted, Runnable onFailed) {
     heldRemovals.add(() -> manifest.persist(List.of(event), onPersisted, onFailed));
     if (heldRemovals.size() == 1) {
-      Optional<CompletableFuture<?>> hold = shared.eventWriter().map(EventWriter::afterBackupHolds);
+      Optional<CompletableFuture<?>> hold =
+          log.shared.eventWriter().map(EventWriter::afterBackupHolds);
       if (hold.isEmpty() || hold.get().isDone()) {
         persistHeldRemovals();
       } else {
@@ -256,8 +248,8 @@ final class LogCleaner {
   }
 
   private void startPurge(Segment segment, CompletableFuture<Done> purged) {
-    context.pipeToSelf(
-        purge(id.segmentPersistenceId(segment.number())),
+    log.context.pipeToSelf(
+        purge(log.id.segmentPersistenceId(segment.number())),
         (done, failure) -> {
           if (failure == null) {
             purged.complete(done);
@@ -279,7 +271,7 @@ final class LogCleaner {
       Segment latest = Objects.requireNonNullElse(log.current(segment), segment);
       Runnable deleted =
           () -> {
-            log.tiering().deleted(latest);
+            log.tiering.deleted(latest);
             done.run();
           };
       manifest.persist(List.of(new ManifestEvent.SegmentDeleted(number)), deleted, done);
@@ -318,7 +310,7 @@ final class LogCleaner {
    */
   CompletableFuture<Done> purge(String persistenceId) {
     LeadershipLostException.check(log.leaderEpoch);
-    return shared.purge().purge(persistenceId).toCompletableFuture();
+    return log.shared.purge().purge(persistenceId).toCompletableFuture();
   }
 
   /** Logs that a step in deleting the partition has failed, and repeats it later. */

@@ -147,7 +147,7 @@ final class ObjectAuditor {
     }
 
     private void proceed() {
-      boolean mayRead = error.isEmpty() && log.tiering().isRunning();
+      boolean mayRead = error.isEmpty() && log.tiering.isRunning();
       while (mayRead && !suspects.isEmpty() && reading < SUSPECT_READS_MAX) {
         check(suspects.remove(), true);
       }

@@ -106,7 +106,7 @@ final class ObjectChecker {
     return current != null
             && current.hasObject()
             && current.archived().attempt() == segment.archived().attempt()
-            && !log.cleaner().isBeingDeleted(current)
+            && !log.cleaner.isBeingDeleted(current)
         ? current
         : null;
   }
@@ -151,7 +151,7 @@ final class ObjectChecker {
     log.when(
         archive.verifyLocal(log.id, segment),
         (done, failure) -> {
-          if (failure != null || !log.tiering().isRunning()) {
+          if (failure != null || !log.tiering.isRunning()) {
             next.accept(failure == null || NodeArchive.classify(failure).kind() != Kind.LOCAL);
             return;
           }
@@ -198,7 +198,7 @@ final class ObjectChecker {
 
   /** Reports the lost objects, omitting those that were deleted, replaced or declared lost. */
   void report() {
-    lost.values().removeIf(each -> !log.tiering().isRunning() || isResolved(each));
+    lost.values().removeIf(each -> !log.tiering.isRunning() || isResolved(each));
     if (isReported || !lost.isEmpty()) {
       archive.reportLost(log.id, lost.values());
       isReported = !lost.isEmpty();

@@ -34,7 +34,7 @@ final class ObjectCleaner {
 
   final ObjectChecker checker;
   final ObjectAuditor auditor;
-  private final ObjectCopier copier;
+  final ObjectCopier copier;
   private final PartitionLog log;
   private final NodeArchive archive;
   private final Collection<Long> uploading;
@@ -52,15 +52,6 @@ final class ObjectCleaner {
     this.checker = new ObjectChecker(log, this::sweepSoon);
     this.auditor = new ObjectAuditor(log, checker);
     this.copier = new ObjectCopier(log, checker, this::sweepSoon);
-  }
-
-  void start() {
-    copier.proceed();
-  }
-
-  void stop() {
-    checker.report();
-    copier.proceed();
   }
 
   /** When the archive must next be swept, in epoch milliseconds; 0 if there is work to do now. */
@@ -138,7 +129,7 @@ final class ObjectCleaner {
         auditor.audit(),
         (audit, failure) -> {
           boolean isComplete = failure == null && audit.error().isEmpty();
-          if (isComplete && log.tiering().isRunning() && !orphans(audit).isEmpty()) {
+          if (isComplete && log.tiering.isRunning() && !orphans(audit).isEmpty()) {
             log.manifest.fence(() -> resolve(audit), () -> ended(false));
           } else {
             ended(isComplete);
@@ -182,7 +173,7 @@ final class ObjectCleaner {
    * has used another archive for a while.
    */
   private void resolveNext(Queue<String> orphans, ArchiveAudit audit) {
-    while (!orphans.isEmpty() && log.tiering().isRunning()) {
+    while (!orphans.isEmpty() && log.tiering.isRunning()) {
       String key = orphans.remove();
       long offset = ObjectKeys.baseOffset(key);
       Segment segment = log.manifest().segmentFor(offset);
@@ -249,7 +240,7 @@ final class ObjectCleaner {
     Segment current = checker.current(segment);
     if (failure != null && !NodeArchive.isLost(failure)) {
       ended(false);
-    } else if (failure != null || current == null || !log.tiering().isRunning()) {
+    } else if (failure != null || current == null || !log.tiering.isRunning()) {
       next.run();
     } else {
       var event =

@@ -38,7 +38,7 @@ final class ObjectCopier {
   }
 
   void proceed() {
-    List<Segment> pending = log.tiering().isRunning() ? pending() : List.of();
+    List<Segment> pending = log.tiering.isRunning() ? pending() : List.of();
     long bytes = pending.stream().mapToLong(Segment::bytes).sum();
     archive.stats().addPendingBytes(bytes - pendingBytes);
     pendingBytes = bytes;
@@ -51,9 +51,8 @@ final class ObjectCopier {
     long owner = archive.owner();
     return log.manifest().segments().stream()
         .filter(each -> each.hasObject() && each.archived().owner() != owner)
-        .filter(
-            each -> (each.isEvicted() || log.tiering().isSkipped(each)) && !checker.isLost(each))
-        .filter(each -> !log.cleaner().isBeingDeleted(each))
+        .filter(each -> (each.isEvicted() || log.tiering.isSkipped(each)) && !checker.isLost(each))
+        .filter(each -> !log.cleaner.isBeingDeleted(each))
         .toList();
   }
 
@@ -77,7 +76,7 @@ final class ObjectCopier {
 
   private void record(Segment segment, ArchivedCopy copy) {
     Segment current = checker.current(segment);
-    if (current == null || !log.tiering().isRunning()) {
+    if (current == null || !log.tiering.isRunning()) {
       ended(false, true);
       return;
     }

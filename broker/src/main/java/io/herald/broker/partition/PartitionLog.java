@@ -5,6 +5,7 @@ import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
+import akka.stream.Materializer;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.history.HistoryReader;
@@ -28,6 +29,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.common.retry.Backoff;
+import io.herald.common.retry.LogLimit;
 import io.herald.config.StoreSettings;
 import io.herald.config.TopicSettings;
 import io.herald.persistence.cursor.DeferredSpan;
@@ -81,6 +83,8 @@ final class PartitionLog implements PartitionHost.Log {
 
   static final String UNREADABLE = "the message log cannot be read: the store is not responding";
 
+  private static final LogLimit TOO_LARGE_LOG = new LogLimit(Duration.ofSeconds(10));
+
   private static final Backoff BACKOFF = new Backoff(Duration.ofMillis(200), Duration.ofSeconds(5));
 
   final ActorContext<PartitionProtocol.Command> context; // shared by the partition's components
@@ -96,11 +100,12 @@ final class PartitionLog implements PartitionHost.Log {
   private final boolean isShared;
 
   final KeptState<ManifestEvent, ManifestState> manifest;
+  final HistoryReader reader;
   private final TailCache cache;
   private final Consumer<Deque<ManifestEvent>> sealing; // adds the events of the parts
 
-  private final LogCleaner cleaner;
-  private final Tiering tiering;
+  final LogCleaner cleaner;
+  final Tiering tiering;
   final SegmentAuditor auditor = new SegmentAuditor(this);
   private volatile ManifestState latest; // the manifest, for readers on other threads
   private final DiskReserve reserve;
@@ -192,10 +197,16 @@ final class PartitionLog implements PartitionHost.Log {
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, leaderEpoch);
     this.sealing = sealing;
+    this.reader = newReader();
 
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
+  }
+
+  private HistoryReader newReader() {
+    var materializer = Materializer.matFromSystem(context.getSystem());
+    return new HistoryReader(shared.history(), shared.archive(), materializer, id.topic());
   }
 
   private static int keyCount(ManifestEvent event) {
@@ -402,8 +413,7 @@ final class PartitionLog implements PartitionHost.Log {
     }
     SegmentState recovered = reply.state();
     if (recovered.lostMessages() > 0) {
-      context
-          .getLog()
+      logger()
           .warn(
               "partition {}: {} messages could not be read back after the restart and are lost",
               id,
@@ -603,7 +613,7 @@ final class PartitionLog implements PartitionHost.Log {
             .formatted(id.index(), firstKept()));
   }
 
-  PartitionHistory history(HistoryReader reader) {
+  PartitionHistory history() {
     return new PartitionHistory(this::locate, reader, extent(), manifest.state(), firstKept());
   }
 
@@ -657,15 +667,11 @@ final class PartitionLog implements PartitionHost.Log {
     return isDown;
   }
 
-  long openBytes() {
-    return segmentState.bytes();
-  }
-
   /** The space that the open segment takes, in which a leader may have compressed batches. */
   long openDiskBytes() {
     return isShared && segmentId != null
-        ? reserve.disk().compression().openDiskBytes(segmentId, openBytes())
-        : openBytes();
+        ? reserve.disk().compression().openDiskBytes(segmentId, segmentState.bytes())
+        : segmentState.bytes();
   }
 
   SegmentAges ages() {
@@ -675,14 +681,6 @@ final class PartitionLog implements PartitionHost.Log {
         topicRecoveredMillis,
         NodeClock.millis(),
         NodeClock::mayExpire);
-  }
-
-  LogCleaner cleaner() {
-    return cleaner;
-  }
-
-  Tiering tiering() {
-    return tiering;
   }
 
   /**
@@ -711,13 +709,7 @@ final class PartitionLog implements PartitionHost.Log {
 
   /** Whether the log has no work in progress, so that the partition may be passivated. */
   boolean isQuiet() {
-    return !isEphemeral
-        && isWritable()
-        && leaderEpoch.isValid()
-        && pendingStages == 0
-        && !manifest.isWriting()
-        && !manifest.isInDoubt()
-        && !cleaner.isDeleting();
+    return !isEphemeral && leaderEpoch.isValid() && !isChanging();
   }
 
   @Override
@@ -769,6 +761,40 @@ final class PartitionLog implements PartitionHost.Log {
   /** Whether writes are impossible until the store can be read again. */
   boolean isUnavailable() {
     return isDown && isUnreadable;
+  }
+
+  /** Why the log has no room for this append, or is in no state to store it; otherwise null. */
+  String rejection(PartitionProtocol.Append append) {
+    if (isUnavailable()) {
+      return UNREADABLE;
+    } else if (isOpenSegmentMissing) {
+      return missingRejection();
+    }
+    String full = isEphemeral ? null : reserve.rejection(key);
+    boolean fits = full == null || reserve.hasRoomForProgress(key, append, append.sizeBytes());
+    return fits ? sizeRejection(append) : full;
+  }
+
+  /** Why this append is too large for a single write to the store, or null. */
+  private String sizeRejection(PartitionProtocol.Append append) {
+    if (isEphemeral || append.sizeBytes() <= StoreSettings.BATCH_BYTES_MAX) {
+      return null;
+    }
+    long bytes =
+        MessagesAppended.bytesMax(
+            append.count(), append.bodyBytes(), append.deferrals(), append.metadata().headers());
+    int limit = eventBytesMax();
+    if (bytes <= limit) {
+      return null;
+    }
+    String rejection =
+        "this publish is %d bytes, but the store accepts at most %d in one write"
+            .formatted(bytes, limit);
+    String ending = TOO_LARGE_LOG.suffix(NodeClock.monotonicNanos());
+    if (ending != null) {
+      logger().warn("partition {}: rejecting messages: {}{}", id, rejection, ending);
+    }
+    return rejection;
   }
 
   String missingRejection() {

@@ -31,9 +31,9 @@ record PartitionPurge(PartitionLog log, PartitionParts parts, ActorRef<Done> rep
     if (log.isShared() && log.writer != null && PartitionLog.hasSiblings(topic)) {
       // Write a tombstone (deletion marker), in case the Raft groups of the topic's other
       // partitions lose the record of this deletion.
-      writeTombstone(() -> log.cleaner().purge(listed, () -> purgeManifest(true)));
+      writeTombstone(() -> log.cleaner.purge(listed, () -> purgeManifest(true)));
     } else {
-      log.cleaner().purge(listed, () -> purgeManifest(false));
+      log.cleaner.purge(listed, () -> purgeManifest(false));
     }
   }
 
@@ -46,7 +46,7 @@ record PartitionPurge(PartitionLog log, PartitionParts parts, ActorRef<Done> rep
             ? log.manifest().everSealedBytes() > 0
             : log.manifest().segments().stream().anyMatch(Segment::isArchived);
     if (log.writer == null || !mayHaveObjects) {
-      log.cleaner().purge(own, reply);
+      log.cleaner.purge(own, reply);
     } else if (!hasTombstone) {
       writeTombstone(() -> purgeManifest(true));
     } else {
@@ -55,7 +55,7 @@ record PartitionPurge(PartitionLog log, PartitionParts parts, ActorRef<Done> rep
           () -> {
             var unused =
                 Tombstones.deleteObjects(log.shared.archive(), log.id); // retried periodically
-            log.cleaner().purge(own, reply);
+            log.cleaner.purge(own, reply);
           });
     }
   }
@@ -71,8 +71,8 @@ record PartitionPurge(PartitionLog log, PartitionParts parts, ActorRef<Done> rep
           if (failure == null) {
             next.run();
           } else {
-            log.cleaner()
-                .retry(log.id.tombstonePersistenceId(), failure, () -> untilStored(step, next));
+            log.cleaner.retry(
+                log.id.tombstonePersistenceId(), failure, () -> untilStored(step, next));
           }
         });
   }

@@ -43,7 +43,7 @@ final class PartitionSpace {
 
   /** The size on disk. Segments sealed since the last measurement count as uncompressed. */
   long diskBytes() {
-    long unmeasured = Math.max(0, log.storedBytes() - log.openBytes() - sealedBytes);
+    long unmeasured = Math.max(0, log.storedBytes() - log.segmentState().bytes() - sealedBytes);
     return usesDisk ? sealedDiskBytes + unmeasured + log.openDiskBytes() : 0;
   }
 
@@ -105,7 +105,7 @@ final class PartitionSpace {
   private long measureReclaimable() {
     long finished = finishedTo.getAsLong();
     boolean evicts =
-        archivedBytes > 0 && log.rules().isArchiving() && log.tiering().health().canEvict();
+        archivedBytes > 0 && log.rules().isArchiving() && log.tiering.health().canEvict();
     long bytes = 0;
     for (Segment each : log.manifest().segments()) {
       if (each.isOpen()) {

@@ -80,7 +80,7 @@ final class Passivation implements PartitionActivity.Running {
   private void resume(IdlePartition idle) {
     log.resume(idle.writes());
     parts.resume(idle.parts());
-    log.tiering().objects().resume(idle.sweeps());
+    log.tiering.objects.resume(idle.sweeps());
     channels.resume(idle);
   }
 
@@ -189,7 +189,7 @@ final class Passivation implements PartitionActivity.Running {
             channels.finishedTo(),
             parts.stream().map(PartitionPart::idleState).toList(),
             log.writes(),
-            log.tiering().objects().sweeps());
+            log.tiering.objects.sweeps());
     partition.handOff(
         () -> {
           log.shared.activity().passivated(key, idle);

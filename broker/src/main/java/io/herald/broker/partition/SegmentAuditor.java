@@ -1,7 +1,6 @@
 package io.herald.broker.partition;
 
 import akka.actor.typed.ActorRef;
-import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.MissingSegment;
 import io.herald.broker.keeper.EventKeeper;
 import io.herald.cluster.runtime.Incident;
@@ -85,7 +84,7 @@ final class SegmentAuditor {
    * Looks for missing segments until the time limit, starting with those that have failed a read.
    * Fails on an I/O error, which does not prove that a segment is missing.
    */
-  CompletionStage<List<MissingSegment>> audit(HistoryReader history, Duration limit) {
+  CompletionStage<List<MissingSegment>> audit(Duration limit) {
     List<Segment> segments =
         log.extent().segments().stream()
             .filter(
@@ -96,7 +95,7 @@ final class SegmentAuditor {
             .sorted(Comparator.comparing(each -> !suspects.contains(each.number())))
             .toList();
     suspects.retainAll(Set.copyOf(segments.stream().map(Segment::number).toList()));
-    var audit = new Audit(history, segments.iterator(), limit);
+    var audit = new Audit(segments.iterator(), limit);
     audit.checkNext();
     return audit.result;
   }
@@ -118,12 +117,12 @@ final class SegmentAuditor {
   private final class Audit {
     private final CompletableFuture<List<MissingSegment>> result = new CompletableFuture<>();
     private final List<MissingSegment> found = new ArrayList<>();
-    private final HistoryReader history;
+
     private final Iterator<Segment> segments;
     private final long untilMillis;
 
-    Audit(HistoryReader history, Iterator<Segment> segments, Duration limit) {
-      this.history = history;
+    Audit(Iterator<Segment> segments, Duration limit) {
+
       this.segments = segments;
       this.untilMillis = NodeClock.monotonicMillis() + limit.toMillis();
     }
@@ -157,7 +156,7 @@ final class SegmentAuditor {
 
     private void check(Segment segment) {
       log.when(
-          history.findDamage(log::locate, segment, suspects.contains(segment.number())),
+          log.reader.findDamage(log::locate, segment, suspects.contains(segment.number())),
           (damage, failure) -> {
             if (failure == null) {
               checked(segment, damage);

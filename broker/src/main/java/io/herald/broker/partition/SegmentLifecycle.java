@@ -4,7 +4,6 @@ import io.herald.broker.capacity.DiskKeeper;
 import io.herald.broker.capacity.DiskKeeper.Report;
 import io.herald.broker.capacity.DiskPressure;
 import io.herald.broker.capacity.DiskPressure.Step;
-import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.Retention;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Plan;
@@ -26,23 +25,22 @@ final class SegmentLifecycle {
   private boolean isRunning;
   private long nextFullCheckMillis = Long.MIN_VALUE; // monotonic
 
-  SegmentLifecycle(
-      PartitionLog log, PartitionChannels channels, PartitionSpace space, HistoryReader history) {
+  SegmentLifecycle(PartitionLog log, PartitionChannels channels, PartitionSpace space) {
     this.log = log;
     this.channels = channels;
     this.space = space;
-    this.compaction = new Compaction(log, channels, history);
+    this.compaction = new Compaction(log, channels);
   }
 
   /** Call this only once the channels have started, or all messages would appear finished. */
   void start() {
     isRunning = !log.id.topic().isEphemeral();
-    log.tiering().start(() -> transfer(plan(DiskPressure.NONE, Optional.empty())));
+    log.tiering.start(() -> transfer(plan(DiskPressure.NONE, Optional.empty())));
   }
 
   void stop() {
     isRunning = false;
-    log.tiering().stop();
+    log.tiering.stop();
   }
 
   private Plan plan(DiskPressure pressure, Optional<Needs> needs) {
@@ -56,7 +54,7 @@ final class SegmentLifecycle {
     }
 
     var cursors = new SegmentPlanner.Cursors(channels.finishedTo(), needs);
-    return SegmentPlanner.plan(state(), cursors, log.rules(), pressure, log.tiering().health());
+    return SegmentPlanner.plan(state(), cursors, log.rules(), pressure, log.tiering.health());
   }
 
   private SegmentPlanner.Log state() {
@@ -65,7 +63,7 @@ final class SegmentLifecycle {
         log.tail(),
         log.ages(),
         channels.heldTtlMillis() > 0,
-        log.cleaner()::isBeingDeleted,
+        log.cleaner::isBeingDeleted,
         space::diskBytesOf,
         log.shared.reserve().copyBytesMax(log.key));
   }
@@ -88,7 +86,7 @@ final class SegmentLifecycle {
         ? 0
         : SegmentPlanner.deadlines(state(), log.rules(), NodeClock::expiryMillis)
             .filter(time -> time > housekeptMillis)
-            .reduce(log.tiering().nextWorkMillis(), Math::min);
+            .reduce(log.tiering.nextWorkMillis(), Math::min);
   }
 
   /** Whether it is worth loading this partition to free space when the disk is nearly full. */
@@ -101,8 +99,8 @@ final class SegmentLifecycle {
   }
 
   private void transfer(Plan plan) {
-    log.tiering().upload(plan.upload());
-    log.tiering().evict(plan.evict(), freed -> {});
+    log.tiering.upload(plan.upload());
+    log.tiering.evict(plan.evict(), freed -> {});
   }
 
   /** Applies the retention settings; {@code then} runs at once, or after a compaction. */
@@ -121,9 +119,9 @@ final class SegmentLifecycle {
     Plan plan = plan(DiskPressure.NONE, Optional.empty());
     seal(plan);
     if (!plan.delete().isEmpty()) {
-      log.cleaner().delete(plan.delete(), freed -> nextFullCheckMillis = Long.MIN_VALUE);
+      log.cleaner.delete(plan.delete(), freed -> nextFullCheckMillis = Long.MIN_VALUE);
     }
-    log.cleaner().drop(plan.dropTo(), channels::drop);
+    log.cleaner.drop(plan.dropTo(), channels::drop);
     transfer(plan);
     if (plan.compact().isPresent()) {
       compact(
@@ -171,7 +169,7 @@ final class SegmentLifecycle {
 
   /** Whether a segment is being sealed, deleted or compacted, which may free space shortly. */
   boolean isFreeingSpace() {
-    return log.isDown() || log.cleaner().isDeleting() || compaction.isBusy();
+    return log.isDown() || log.cleaner.isDeleting() || compaction.isBusy();
   }
 
   /** Frees space because the disk is low, and reports the result to the {@link DiskKeeper}. */
@@ -195,18 +193,18 @@ final class SegmentLifecycle {
                         log.key,
                         isEviction ? 0 : bytes,
                         Math.round(bytes * diskShare),
-                        log.tiering().isUploading(),
+                        log.tiering.isUploading(),
                         plan.seals(),
                         plan.reclaimable()));
     seal(plan);
     if (log.isFrozen()) {
       report.accept(0);
     } else if (isEviction) {
-      log.tiering().evict(plan.evict(), report);
+      log.tiering.evict(plan.evict(), report);
     } else if (plan.compact().isPresent()) {
       compact(low.pressure(), report);
     } else {
-      log.cleaner().delete(plan.delete(), report);
+      log.cleaner.delete(plan.delete(), report);
     }
   }
 }

@@ -42,7 +42,7 @@ final class Tiering {
 
   private final PartitionLog log;
   private final NodeArchive archive;
-  private final ObjectCleaner objects;
+  final ObjectCleaner objects;
   private final ObjectChecker checker;
 
   /** The IDs of the uploads that are not yet recorded in the manifest, by segment number. */
@@ -68,18 +68,15 @@ final class Tiering {
   void start(Runnable onChange) {
     replan = onChange;
     isRunning = archive.isConfigured() && !log.id.topic().isEphemeral();
-    objects.start();
+    objects.copier.proceed();
     proceed();
   }
 
   void stop() {
     isRunning = false;
-    objects.stop();
+    checker.report();
+    objects.copier.proceed();
     countPending(0);
-  }
-
-  ObjectCleaner objects() {
-    return objects;
   }
 
   /** Whether a segment is temporarily skipped, because its upload or eviction has failed. */
@@ -190,7 +187,7 @@ final class Tiering {
           retries = 0;
           if (isRunning && log.current(segment) == null) { // deleted during the upload
             objects.delete(ObjectKeys.of(log.id, segment.with(copy)));
-          } else if (log.cleaner().isBeingDeleted(segment)) {
+          } else if (log.cleaner.isBeingDeleted(segment)) {
             recordedLate.add(segment.number());
           }
         },
@@ -202,7 +199,7 @@ final class Tiering {
 
   private void uploadFailed(Segment segment, Throwable failure) {
     uploading.remove(segment.number());
-    if (log.current(segment) == null || log.cleaner().isBeingDeleted(segment)) {
+    if (log.current(segment) == null || log.cleaner.isBeingDeleted(segment)) {
       objects.sweepSoon();
     } else if (archive.uploadFailed(log.id, failure) == Kind.LOCAL) {
       var unused = log.auditor.lookForReturnedFiles(segment);
@@ -295,7 +292,7 @@ final class Tiering {
       return;
     }
     log.when(
-        log.cleaner().purge(log.id.segmentPersistenceId(segment.number())),
+        log.cleaner.purge(log.id.segmentPersistenceId(segment.number())),
         (purged, failure) -> {
           freed.accept(failure == null ? segment.bytes() : 0);
           if (failure == null && isRunning) {

@@ -112,7 +112,7 @@ public abstract class PartitionPartContract<P extends PartitionPart> {
   }
 
   @Test
-  final void canBeDeletedBeforeItsLogIsLoaded() {
+  final void respondsBeforeItsLogIsLoaded() {
     host.unload();
     P early = create();
     early.topicChanged();
