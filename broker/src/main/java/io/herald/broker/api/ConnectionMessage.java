@@ -99,11 +99,7 @@ public sealed interface ConnectionMessage {
    * @param timeoutMillis the message timeout under the channel's settings; 0 from an older release
    */
   record Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel, long timeoutMillis)
-      implements Message, NodeMessage {
-    public Subscribed(int partition, ActorRef<ChannelProtocol.Command> channel) {
-      this(partition, channel, 0);
-    }
-  }
+      implements Message, NodeMessage {}
 
   /**
    * A partition's channel is moving to another node or has failed. The connection must resubscribe,

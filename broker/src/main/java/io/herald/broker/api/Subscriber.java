@@ -35,28 +35,6 @@ public record Subscriber(
   /** After writing this many bytes, a connection asks the channel for more messages. */
   public static final int WRITTEN_BYTES_PER_REPORT = UNWRITTEN_BYTES_SHORT / 2;
 
-  /** Creates a consumer with its node's timeout. */
-  public Subscriber(
-      long id,
-      ActorRef<ConnectionMessage> connection,
-      ClientStats stats,
-      long messageTimeoutMillis,
-      Headers.Layout headers,
-      HeaderFilter filter,
-      boolean isPolled,
-      boolean isDeadLetterDenied) {
-    this(
-        id,
-        connection,
-        stats,
-        messageTimeoutMillis,
-        headers,
-        filter,
-        isPolled,
-        isDeadLetterDenied,
-        false);
-  }
-
   /** Percentage of the messages to deliver; 0 = all. */
   public int sampleRate() {
     return stats.identity().sampleRate();

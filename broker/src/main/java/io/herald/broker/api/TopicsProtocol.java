@@ -23,11 +23,7 @@ public final class TopicsProtocol {
 
   /** Opens a topic for publishing, and creates it if it is missing and {@code creates} is set. */
   public record Open(TopicName topic, boolean creates, ActorRef<ConnectionMessage.Message> replyTo)
-      implements Command {
-    public Open(TopicName topic, ActorRef<ConnectionMessage.Message> replyTo) {
-      this(topic, true, replyTo);
-    }
-  }
+      implements Command {}
 
   /**
    * Publishes for a caller without an NSQ connection; creates the topic if necessary.

@@ -30,9 +30,6 @@ import java.util.stream.IntStream;
  * @param archiveMillis how long the check of the archive may take
  */
 public record CheckConsistency(long archiveMillis) implements PartitionRequest, Retryable {
-  public CheckConsistency() {
-    this(Timeouts.ARCHIVE_WAIT.toMillis());
-  }
 
   /**
    * The message counts of a partition.

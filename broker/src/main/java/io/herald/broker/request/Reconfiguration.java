@@ -353,9 +353,6 @@ public interface Reconfiguration extends Change, Retryable {
    */
   record ExpandTopic(int partitions, boolean remapsKeys, boolean hasDeferred)
       implements Reconfiguration {
-    public ExpandTopic(int partitions, boolean remapsKeys) {
-      this(partitions, remapsKeys, false);
-    }
 
     @Override
     public List<TopicEvent> events(TopicState topic) {

@@ -69,7 +69,7 @@ class HeaderFilterTest {
   private static Subscriber consumer(HeaderFilter filter, int sampleRate) {
     ClientIdentity identity = new ClientIdentity("c", "h", "", sampleRate, "", "");
     ClientStats stats = new ClientStats("h:1", identity, Instant.EPOCH);
-    return new Subscriber(1, null, stats, 1000, Headers.Layout.NONE, filter, false, false);
+    return new Subscriber(1, null, stats, 1000, Headers.Layout.NONE, filter, false, false, false);
   }
 
   private static Subscriber tagged(String tag) {

@@ -250,7 +250,8 @@ class SettlementsTest {
             Headers.Layout.NONE,
             HeaderFilter.NONE,
             false,
-            isDeadLetterDenied),
+            isDeadLetterDenied,
+            false),
         count -> {});
     ledger.ready(ID, 1);
     ledger.offer(0, 1, MessageBatch.Deferrals.NONE, NOW, NOW, (consumer, first, count) -> {});

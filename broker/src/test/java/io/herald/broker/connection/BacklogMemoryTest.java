@@ -54,7 +54,7 @@ class BacklogMemoryTest {
 
   private void subscribe() {
     client.send("SUB orders ch\n");
-    client.session.received(new Subscribed(0, channel.ref()));
+    client.session.received(new Subscribed(0, channel.ref(), 0));
   }
 
   /**
@@ -146,7 +146,7 @@ class BacklogMemoryTest {
     client.send("SUB orders ch\n");
     client.session.ended();
     assertThat(client.session.hasBacklog()).isTrue();
-    assertThat(client.session.awaitsMoreAfter(new Subscribed(0, channel.ref()))).isFalse();
+    assertThat(client.session.awaitsMoreAfter(new Subscribed(0, channel.ref(), 0))).isFalse();
   }
 
   @Test

@@ -105,7 +105,7 @@ class ConnectionSessionTest {
     SessionFixture client = beginningWith("  V2");
     client.send("SUB orders ch\n");
     client.session.received(
-        new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref()));
+        new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref(), 0));
     client.session.received(new TopicExpanded(new TopicName("orders"), HUGE));
     assertThat(client.frames()).containsExactly("OK");
     assertThat(client.session.isClosing()).isTrue();

@@ -82,7 +82,7 @@ class PolledConsumerTest {
     ActorRef<Object> consumer = spawn();
     TestProbe<ChannelProtocol.Command> channel = kit.createTestProbe();
     byte[] frame = ByteBuffer.allocate(1 << 20).putInt((1 << 20) - Integer.BYTES).array();
-    consumer.tell(new Subscribed(0, channel.ref()));
+    consumer.tell(new Subscribed(0, channel.ref(), 0));
     consumer.tell(new Deliver(0, List.of(new FrameSlice(frame, 0, frame.length, 1))));
     for (int i = 0; i < 10; i++) { // at least one per ready count that needed a reply
       consumer.tell(new ReadySet(0, 1, false));
@@ -117,7 +117,7 @@ class PolledConsumerTest {
     ActorRef<Object> consumer = spawn();
     ActorRef<ChannelProtocol.Command> channel =
         kit.<ChannelProtocol.Command>createTestProbe().ref();
-    consumer.tell(new Subscribed(0, channel));
+    consumer.tell(new Subscribed(0, channel, 0));
     consumer.tell(new ChannelMoved(0, channel));
     assertThat(answer).succeedsWithin(TIMEOUT).isEqualTo(List.of());
   }

@@ -65,7 +65,7 @@ class SubscriptionTest {
     client.topics.expectMessageClass(TopicsProtocol.Subscribe.class, TIMEOUT);
     for (int partition = 0; partition < partitions; partition++) {
       channels.add(kit.createTestProbe());
-      client.session.received(new Subscribed(partition, channels.get(partition).ref()));
+      client.session.received(new Subscribed(partition, channels.get(partition).ref(), 0));
     }
     assertThat(client.frames()).containsExactly("OK");
   }
@@ -230,7 +230,7 @@ class SubscriptionTest {
   void theFirstPartitionConfirmsSubAndOthersJoin() {
     client.send("SUB orders ch\n");
     TestProbe<ChannelProtocol.Command> late = kit.createTestProbe();
-    client.session.received(new Subscribed(5, late.ref()));
+    client.session.received(new Subscribed(5, late.ref(), 0));
     assertThat(client.frames()).containsExactly("OK");
     client.session.received(new SubscribeFailed("exiting"));
     assertThat(client.frames()).isEmpty();
@@ -279,7 +279,7 @@ class SubscriptionTest {
     assertThat(client.frames()).isEmpty();
 
     TestProbe<ChannelProtocol.Command> next = kit.createTestProbe();
-    client.session.received(new Subscribed(1, next.ref()));
+    client.session.received(new Subscribed(1, next.ref(), 0));
     client.send("FIN " + id(1, 10) + "\n");
     List<String> commands = new ArrayList<>();
     next.fishForMessage(
@@ -333,7 +333,7 @@ class SubscriptionTest {
       turns(1);
       client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     }
-    client.session.received(new Subscribed(0, channels.get(0).ref()));
+    client.session.received(new Subscribed(0, channels.get(0).ref(), 0));
     assertThat(client.session.needsTick()).isFalse();
   }
 
@@ -359,7 +359,7 @@ class SubscriptionTest {
     turns(20);
     client.topics.expectMessageClass(TopicsProtocol.Resubscribe.class, TIMEOUT);
     client.session.received(
-        new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref()));
+        new Subscribed(0, kit.<ChannelProtocol.Command>createTestProbe().ref(), 0));
     assertThat(client.frames()).containsExactly("OK");
   }
 

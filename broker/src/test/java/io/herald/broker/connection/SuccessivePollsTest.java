@@ -94,7 +94,7 @@ class SuccessivePollsTest {
                     }
                     return Behaviors.same();
                   }));
-      consumer.tell(new Subscribed(partition, channel));
+      consumer.tell(new Subscribed(partition, channel, 0));
     }
 
     private void onReady(int partition, int waiting, AtomicInteger sent, Settlement ready) {

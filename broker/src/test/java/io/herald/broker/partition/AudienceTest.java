@@ -17,6 +17,7 @@ import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.SeekResult;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicState;
@@ -275,7 +276,7 @@ class AudienceTest {
   }
 
   private ChannelMessageCounts channelCounts(String channel) {
-    PartitionReply reply = world.ask(new CheckConsistency());
+    PartitionReply reply = world.ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()));
     PartitionMessageCounts all =
         (PartitionMessageCounts) ((PartitionReply.Answered) reply).answer();
     ChannelMessageCounts channelCounts =

@@ -25,6 +25,7 @@ import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.Count;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.SegmentState.MessagesAppended;
@@ -213,7 +214,8 @@ class CompactionTest {
   }
 
   private static boolean isCursorCurrent(PartitionWorld world) {
-    var answered = (PartitionReply.Answered) world.ask(new CheckConsistency());
+    var answered =
+        (PartitionReply.Answered) world.ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()));
     ChannelMessageCounts channelCounts =
         ((PartitionMessageCounts) answered.answer()).channels().get(0);
     return channelCounts.inFlight() == 0

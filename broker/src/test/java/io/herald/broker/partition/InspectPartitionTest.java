@@ -30,6 +30,7 @@ import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.seek.SeekChannel;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import io.herald.testkit.Await;
@@ -105,7 +106,8 @@ class InspectPartitionTest {
   }
 
   private ChannelMessageCounts channelCounts() {
-    PartitionMessageCounts all = ask(new CheckConsistency(), PartitionMessageCounts.class);
+    PartitionMessageCounts all =
+        ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()), PartitionMessageCounts.class);
     ChannelMessageCounts channelCounts =
         all.channels().stream().filter(each -> each.channel().equals(C)).findFirst().orElseThrow();
     assertThat(channelCounts.differences()).isEmpty();
@@ -376,6 +378,11 @@ class InspectPartitionTest {
     PartitionReply reply = world.ask(PeekChannel.all(C, PeekState.READY, 1, 1, Map.of()));
     assertThat(((PartitionReply.Rejected) reply).reason().reason())
         .isEqualTo(Reason.CHANNEL_NOT_FOUND);
-    assertThat(ask(new CheckConsistency(), PartitionMessageCounts.class).channels()).isEmpty();
+    assertThat(
+            ask(
+                    new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()),
+                    PartitionMessageCounts.class)
+                .channels())
+        .isEmpty();
   }
 }

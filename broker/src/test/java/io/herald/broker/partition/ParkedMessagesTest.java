@@ -21,6 +21,7 @@ import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer.Received;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -93,7 +94,9 @@ class ParkedMessagesTest {
 
   private ChannelMessageCounts channelCounts() {
     ChannelMessageCounts channelCounts =
-        ask(new CheckConsistency(), PartitionMessageCounts.class).channels().get(0);
+        ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()), PartitionMessageCounts.class)
+            .channels()
+            .get(0);
     assertThat(channelCounts.differences()).isEmpty();
     return channelCounts;
   }

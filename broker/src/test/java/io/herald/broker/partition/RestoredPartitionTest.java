@@ -24,6 +24,7 @@ import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.message.MessageId;
@@ -84,7 +85,9 @@ class RestoredPartitionTest {
 
   private ChannelMessageCounts counts() {
     ChannelMessageCounts counts =
-        ask(new CheckConsistency(), PartitionMessageCounts.class).channels().get(0);
+        ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()), PartitionMessageCounts.class)
+            .channels()
+            .get(0);
     assertThat(counts.differences()).isEmpty();
     return counts;
   }

@@ -59,6 +59,7 @@ public final class TestConsumer {
             Headers.Layout.NONE,
             HeaderFilter.NONE,
             false,
+            false,
             false);
   }
 

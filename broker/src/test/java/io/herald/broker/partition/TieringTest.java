@@ -31,6 +31,7 @@ import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ArchiveStats;
 import io.herald.broker.stats.Count;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.ChannelSettings;
 import io.herald.config.Endpoint;
 import io.herald.config.Settings;
@@ -425,7 +426,9 @@ class TieringTest {
 
   private PartitionMessageCounts verify() {
     return (PartitionMessageCounts)
-        ((PartitionReply.Answered) world.ask(new CheckConsistency())).answer();
+        ((PartitionReply.Answered)
+                world.ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis())))
+            .answer();
   }
 
   @Test
@@ -558,10 +561,11 @@ class TieringTest {
     verify(); // waits for a running sweep
     CompletableFuture<Done> earlier = new CompletableFuture<>();
     archive.listsStart = earlier;
-    world.send(new CheckConsistency());
+    world.send(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()));
     Await.until("the listing waits", () -> earlier.getNumberOfDependents() > 0);
     archive.listsStart = CompletableFuture.completedFuture(Done.getInstance());
-    TestProbe<PartitionReply> later = world.send(new CheckConsistency());
+    TestProbe<PartitionReply> later =
+        world.send(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()));
     read(); // the partition has received the request
     earlier.completeExceptionally(
         new ArchiveException(ArchiveException.Kind.UNAVAILABLE, "no listing"));

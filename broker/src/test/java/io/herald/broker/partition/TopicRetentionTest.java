@@ -22,6 +22,7 @@ import io.herald.broker.request.MoveChannel.Direction;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.Reconfiguration.PauseTopic;
 import io.herald.broker.seek.SeekChannel;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.topic.SettingValues;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.protocol.error.ErrorCode;
@@ -123,7 +124,7 @@ class TopicRetentionTest {
   }
 
   private PartitionMessageCounts checkedCounts() {
-    PartitionReply reply = world.ask(new CheckConsistency());
+    PartitionReply reply = world.ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()));
     return (PartitionMessageCounts) ((PartitionReply.Answered) reply).answer();
   }
 

@@ -52,10 +52,10 @@ class DeliveryRulesTest {
   @Test
   void maxInFlightKeepsATopicAtOnePartition() {
     apply(declaring("max-in-flight", "2"));
-    assertRejected(new ExpandTopic(2, false), "needs a topic with one partition, not 2");
+    assertRejected(new ExpandTopic(2, false, false), "needs a topic with one partition, not 2");
     assertRejected(OVERFLOW, "the overflow is a second partition");
     apply(setting("max-in-flight", "0"));
-    apply(new ExpandTopic(2, false));
+    apply(new ExpandTopic(2, false, false));
     assertRejected(setting("max-in-flight", "2"), "needs a topic with one partition, not 2");
   }
 

@@ -24,6 +24,7 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionReply;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.PartitionResult;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
 import java.nio.charset.StandardCharsets;
@@ -77,7 +78,10 @@ class RemoteInspectTest {
           .extracting(entry -> new String(entry.message().body(), StandardCharsets.US_ASCII))
           .containsExactly("two", "thr");
       PartitionMessageCounts counts =
-          ask(world, new CheckConsistency(), PartitionMessageCounts.class);
+          ask(
+              world,
+              new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()),
+              PartitionMessageCounts.class);
       assertThat(counts.channels().get(0).inFlight()).isEqualTo(1);
       assertThat(counts.channels().get(0).ready()).isEqualTo(2);
       assertThat(counts.channels().get(0).differences()).isEmpty();

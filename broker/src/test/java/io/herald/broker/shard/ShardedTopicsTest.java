@@ -241,7 +241,7 @@ class ShardedTopicsTest {
             replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1024), replyTo)),
         Reason.NOT_STORED);
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(0), replyTo));
-    expectReason(answer(new ExpandTopic(1024, false)), Reason.NOT_STORED);
+    expectReason(answer(new ExpandTopic(1024, false, false)), Reason.NOT_STORED);
     Map<ChannelName, Map<String, String>> channels = new HashMap<>();
     for (int n = 0; n < 200; n++) {
       channels.put(new ChannelName(n % 2 == 0 ? "c" + n : "c" + n + "#ephemeral"), Map.of());
@@ -342,7 +342,7 @@ class ShardedTopicsTest {
     }
     // Requests for the other topics would occupy the only batch, which no leader accepts.
     TestProbe<DeadLetter> sent = followAnotherNode(5);
-    topics.tell(new TopicsProtocol.Open(ORDERS, kit.system().ignoreRef()));
+    topics.tell(new TopicsProtocol.Open(ORDERS, true, kit.system().ignoreRef()));
 
     // A request that was just answered may be sent again before its gateway withdraws it.
     Await.until(
@@ -470,12 +470,17 @@ class ShardedTopicsTest {
 
   @Test
   void newPartitionsGetTheTopicsExistingChannels() {
-    expectReason(answer(new ExpandTopic(2, false)), Reason.TOPIC_NOT_FOUND);
+    expectReason(answer(new ExpandTopic(2, false, false)), Reason.TOPIC_NOT_FOUND);
     expectDone(replyTo -> new TopicsProtocol.CreateTopic(ORDERS, TopicSpec.of(1), replyTo));
     expectApplied(new CreateChannel(ARCHIVE, List.of()));
     PartitionRef first = shared.directory().find(ORDERS).partitions().get(0);
 
-    assertThat(answer(new ExpandTopic(3, false)).getValue().as(Expanded.class).get(0).partitions())
+    assertThat(
+            answer(new ExpandTopic(3, false, false))
+                .getValue()
+                .as(Expanded.class)
+                .get(0)
+                .partitions())
         .isEqualTo(3);
     kit.createTestProbe()
         .awaitAssert(
@@ -487,9 +492,14 @@ class ShardedTopicsTest {
     assertThat(answer(new PauseChannel(ARCHIVE, true)).getValue().as(Applied.class))
         .containsOnlyKeys(0, 1, 2);
 
-    assertThat(answer(new ExpandTopic(3, false)).getValue().as(Expanded.class).get(0).partitions())
+    assertThat(
+            answer(new ExpandTopic(3, false, false))
+                .getValue()
+                .as(Expanded.class)
+                .get(0)
+                .partitions())
         .isEqualTo(3);
-    expectReason(answer(new ExpandTopic(2, false)), Reason.INVALID);
+    expectReason(answer(new ExpandTopic(2, false, false)), Reason.INVALID);
     publish("still");
   }
 
@@ -898,6 +908,7 @@ class ShardedTopicsTest {
             Headers.Layout.NONE,
             HeaderFilter.NONE,
             false,
+            false,
             false);
     topics.tell(new TopicsProtocol.Subscribe(ORDERS, ARCHIVE, partition, consumer, count -> true));
     return connection.receiveMessage(TIMEOUT);
@@ -1020,7 +1031,7 @@ class ShardedTopicsTest {
   private static TopicRequest randomChange(SplittableRandom random) {
     ChannelName channel = new ChannelName("c" + random.nextInt(3));
     return switch (random.nextInt(8)) {
-      case 0 -> new ExpandTopic(random.nextInt(1, 5), false);
+      case 0 -> new ExpandTopic(random.nextInt(1, 5), false, false);
       case 1 -> new ConfigChange(Optional.empty(), Map.of("when-limited", "overflow"));
       case 2 ->
           new ConfigChange(Optional.empty(), Map.of("retention-age", random.nextInt(1, 9) + "h"));

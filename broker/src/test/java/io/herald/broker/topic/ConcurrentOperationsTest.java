@@ -32,6 +32,7 @@ import io.herald.broker.seek.SeekChannel;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.broker.stats.ClientIdentity;
 import io.herald.broker.stats.ClientStats;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
@@ -182,12 +183,12 @@ class ConcurrentOperationsTest {
   void thePauseOfAnEphemeralChannelEndsWithItsLastConsumer() {
     create();
     ChannelName channel = CHANNELS.get(2);
-    ask(new Reconfiguration.ExpandTopic(2, false));
+    ask(new Reconfiguration.ExpandTopic(2, false, false));
     var consumer =
         send(to -> new TopicsProtocol.Subscribe(TOPIC, channel, 1, subscriber(to), any -> true));
     consumer.receiveMessage(TIMEOUT);
     ask(new Reconfiguration.PauseChannel(channel, true));
-    ask(new Reconfiguration.ExpandTopic(3, false));
+    ask(new Reconfiguration.ExpandTopic(3, false, false));
     assertThat(pauses(channel)).as("the other partitions lack the channel").containsExactly(true);
 
     consumer.stop();
@@ -212,7 +213,7 @@ class ConcurrentOperationsTest {
 
   private static TopicsProtocol.Command expansion(int partitions, ActorRef<Object> to) {
     return new TopicsProtocol.Ask(
-        TOPIC, new Reconfiguration.ExpandTopic(partitions, false), to.narrow());
+        TOPIC, new Reconfiguration.ExpandTopic(partitions, false, false), to.narrow());
   }
 
   private static TopicRequest orderedBy(String key) {
@@ -356,6 +357,7 @@ class ConcurrentOperationsTest {
         Headers.Layout.NONE,
         HeaderFilter.NONE,
         false,
+        false,
         false);
   }
 
@@ -399,7 +401,10 @@ class ConcurrentOperationsTest {
   private List<List<ChannelName>> check() {
     create();
     List<List<ChannelName>> channels =
-        ask(new CheckConsistency()).as(PartitionMessageCounts.class).values().stream()
+        ask(new CheckConsistency(Timeouts.ARCHIVE_WAIT.toMillis()))
+            .as(PartitionMessageCounts.class)
+            .values()
+            .stream()
             .map(
                 partition ->
                     partition.channels().stream()

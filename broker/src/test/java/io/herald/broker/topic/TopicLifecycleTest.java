@@ -250,7 +250,7 @@ class TopicLifecycleTest {
       switch (random.nextInt(14)) {
         case 0, 1 -> route(new Attach(random.nextBoolean(), TopicSpec.of(1), GATEWAY, true));
         case 2 -> route(new Delete(stored.incarnation() - random.nextInt(2)));
-        case 3 -> ask(new ExpandTopic(random.nextInt(1, 4), false));
+        case 3 -> ask(new ExpandTopic(random.nextInt(1, 4), false, false));
         case 4, 5 -> ask(new CreateChannel(CHANNEL, List.of()));
         case 6 -> ask(new PauseTopic(random.nextBoolean()));
         case 7 -> crash();

@@ -152,7 +152,7 @@ class TopicsModelTest {
     TopicName name = NAMES.get(0);
     directory = new TopicDirectory();
     topics = kit.spawn(Topics.create(context(), new Router(this::start), 1, message -> {}));
-    topics.tell(new TopicsProtocol.Open(name, kit.system().ignoreRef()));
+    topics.tell(new TopicsProtocol.Open(name, true, kit.system().ignoreRef()));
     SimulatedTopic gateway = running.get(0);
     gateway.act(true);
     for (int n = 0; n < 6; n++) {
@@ -179,7 +179,7 @@ class TopicsModelTest {
     topics = kit.spawn(Topics.create(context(), new Router(this::start), 1, message -> {}));
     TestInbox<ConnectionMessage.Message> callers = TestInbox.create();
     for (int n = 0; n < 2; n++) {
-      topics.tell(new TopicsProtocol.Open(NAMES.get(0), callers.getRef()));
+      topics.tell(new TopicsProtocol.Open(NAMES.get(0), true, callers.getRef()));
       ManualScheduler.pass(10_000);
     }
     for (int n = 0; n < 2; n++) {
@@ -274,7 +274,7 @@ class TopicsModelTest {
       }
       default -> {
         if (random.nextBoolean()) {
-          ask("open", name, to -> new TopicsProtocol.Open(name, to.narrow()));
+          ask("open", name, to -> new TopicsProtocol.Open(name, true, to.narrow()));
         } else {
           ask("pause", name, to -> new TopicsProtocol.Ask(name, new PauseTopic(true), to.narrow()));
         }
@@ -303,7 +303,7 @@ class TopicsModelTest {
   private static Subscriber subscriber(ActorRef<ConnectionMessage> connection) {
     ClientStats stats = new ClientStats("test:1", ClientIdentity.unknown("test"), Instant.EPOCH);
     return new Subscriber(
-        1, connection, stats, 1000, Headers.Layout.NONE, HeaderFilter.NONE, false, false);
+        1, connection, stats, 1000, Headers.Layout.NONE, HeaderFilter.NONE, false, false, false);
   }
 
   private void begin() {
@@ -480,7 +480,7 @@ class TopicsModelTest {
         ask.replyTo().tell(new PartitionReply.Expected(List.of(0), true));
         late.add(() -> ask.replyTo().tell(new PartitionReply.Answered(0, Applied.INSTANCE)));
       } else if (command instanceof TopicProtocol.Subscribe subscribe) {
-        subscribe.consumer().connection().tell(new Subscribed(0, null));
+        subscribe.consumer().connection().tell(new Subscribed(0, null, 0));
       } else if (command instanceof PartitionProtocol.Append append) {
         append.replyTo().tell(new AppendReply.Appended(append.token(), 1, false));
       } else {
