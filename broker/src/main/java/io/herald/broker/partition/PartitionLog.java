@@ -1085,7 +1085,7 @@ final class PartitionLog implements PartitionHost.Log {
     cachedSinceHousekeeping = false;
   }
 
-  /** Stops for good, so that the data can be deleted. */
+  /** Stops permanently, so that the data can be deleted. */
   void close() {
     cache.clear();
     latest = ManifestState.EMPTY; // a read in progress must not report the segments as missing
