@@ -41,7 +41,7 @@ public final class Footprint {
               "file [^/]+", // such as the mark of a restore
               "actor /system/[^/]+",
               "actor /system/herald.persistence.embedded-journal/[*]",
-              "RouteTable.*",
+              "RouteTable.*|Operation.(parts|query).*",
               "ConfigOptions.values",
               "Pool.lines",
               "Converter.byId",
