@@ -143,7 +143,9 @@ public final class NodeOptions extends HttpOptions {
               ? "has no unfinished messages"
               : "has messages only in its channels; add --channels to empty them";
     }
-    report(out, topic, call(topic.at(TopicOperations.EMPTY)), "emptied", state);
+    // Without this parameter, a node of 1.0 would empty the channels too. With it, it refuses.
+    RequestTarget target = topic.at(TopicOperations.EMPTY).with("dry_run", false);
+    report(out, topic, call(target), "emptied", state);
   }
 
   /**

@@ -119,8 +119,16 @@ public record Changes(Nodes nodes, CounterPoller watch) {
       case SETTINGS -> configure(of, call);
       case SEEK -> seek(of, call, position(operation.get()));
       case ONE_OF_TOPIC -> onOne(of, call);
-      default -> on(of, call);
+      default -> on(of, guarded(call));
     };
+  }
+
+  /** Asked to empty a topic, a node of 1.0 would empty its channels. This makes it refuse. */
+  private static Call guarded(Call call) {
+    boolean emptiesTopic = call.path.equals(TopicOperations.EMPTY.path);
+    return emptiesTopic && call.query().find("dry_run").isEmpty()
+        ? call.with("dry_run", "false")
+        : call;
   }
 
   private CompletionStage<Gathered<Reply>> delete(List<Node> of, Call call) {
