@@ -18,7 +18,6 @@ import io.herald.multijvm.harness.StartsCluster;
 import io.herald.multijvm.harness.WorkDirectory;
 import io.herald.testkit.Await;
 import io.herald.testkit.ReceivedMessage;
-import io.herald.testkit.Volume;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -33,11 +32,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Follows {@code docs/guide/standby.md} under traffic: switches three nodes over, in a campaign
- * also back, and then promotes a standby while they still run.
+ * Follows {@code docs/guide/standby.md} under traffic: switches three nodes over and back, and then
+ * promotes a standby while they still run.
  */
 @Tag("long")
-@Tag("turn-0")
+@Tag("turn-4")
 @HeraldOnly("has no backups")
 @StartsCluster
 class StandbyTest {
@@ -80,13 +79,11 @@ class StandbyTest {
     clients.start();
 
     switchOver(a, b, files.resolve("site-a"));
-    if (Volume.isLong()) {
-      for (ClusterNode node : a.nodes()) {
-        WorkDirectory.delete(node.dataPath());
-      }
-      switchOver(b, a, files.resolve("site-b"));
+    for (ClusterNode node : a.nodes()) {
+      WorkDirectory.delete(node.dataPath());
     }
-    promoteWhileRunning(Volume.isLong() ? a : b, files.resolve("last-site"));
+    switchOver(b, a, files.resolve("site-b"));
+    promoteWhileRunning(a, files.resolve("last-site"));
   }
 
   private void switchOver(TestCluster from, TestCluster to, Path destination) throws Exception {

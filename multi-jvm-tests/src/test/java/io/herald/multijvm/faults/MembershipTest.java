@@ -42,7 +42,7 @@ import org.junit.jupiter.api.io.TempDir;
  * a phase to {@link Journey#strike}. {@code -Dfaults.seed=N} selects other victims.
  */
 @Tag("long")
-@Tag("campaign")
+@Tag("turn-3")
 @HeraldOnly("has no replication")
 @StartsCluster
 class MembershipTest {
@@ -75,6 +75,7 @@ class MembershipTest {
   }
 
   @RepeatedTest(3)
+  @Tag("campaign")
   void withOtherVictimsAndInterruptions() throws Exception {
     play(Long.getLong("faults.seed", System.nanoTime()));
   }

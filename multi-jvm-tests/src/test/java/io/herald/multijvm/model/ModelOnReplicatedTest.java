@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Tag;
 
 /** The reference model against three nodes with the replicated store. */
 @Tag("long")
-@Tag("campaign")
+@Tag("turn-3")
 @StartsCluster
 class ModelOnReplicatedTest extends ModelSuite {
 

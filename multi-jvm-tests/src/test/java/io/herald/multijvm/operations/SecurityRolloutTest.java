@@ -49,7 +49,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  * two pipes carry the lines of a file through a topic to that service.
  */
 @Tag("long")
-@Tag("campaign")
+@Tag("turn-4")
 @HeraldOnly("has no tokens")
 @StartsCluster
 class SecurityRolloutTest {
