@@ -209,9 +209,12 @@ public final class HeraldCommand implements Runnable {
     if (words.isEmpty()) {
       return Optional.empty();
     }
-    return words.get(0).equals("start") && Collections.disjoint(words, NOT_SETTINGS)
-        ? Optional.of(Program.HERALD)
-        : Program.named(words.get(0));
+    String command = words.get(0);
+    if (command.equals("start") && Collections.disjoint(words, NOT_SETTINGS)) {
+      return Optional.of(Program.HERALD);
+    }
+    // Program declares all settings, which would slow down the other commands.
+    return command.startsWith("nsq") ? Program.named(command) : Optional.empty();
   }
 
   /** Prints the version or help for nsqd, nsqlookupd or nsqadmin mode. */
@@ -263,10 +266,7 @@ public final class HeraldCommand implements Runnable {
     return PartOptions.withValueTypes(herald).setPosixClusteredShortOptionsAllowed(false);
   }
 
-  /**
-   * Runs {@code herald start} without picocli, to start faster. All its flags are settings, and
-   * picocli's classes are compiled for Java 5, so the JVM's class data sharing cannot archive them.
-   */
+  /** Runs {@code herald start} without picocli, to start faster. All its flags are settings. */
   private static int start(
       StartCommand start, Program program, List<String> flags, PrintStream err) {
     try {
