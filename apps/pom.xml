@@ -15,8 +15,8 @@
   <description>The herald command and its entry points.</description>
 
   <dependencies>
-    <!-- First on the class path: the class archive cannot hold picocli, and the JVM opens every jar
-         that comes before it. -->
+    <!-- First on the class path: to load a class that is not cached, the JVM opens every jar that
+         comes before its own. -->
     <dependency>
       <groupId>info.picocli</groupId>
       <artifactId>picocli</artifactId>
@@ -137,6 +137,47 @@
               </fileMappers>
             </configuration>
           </execution>
+          <!-- For CacheableJars, and for SlimJars in a release. -->
+          <execution>
+            <id>jar-tools-are-laid-out</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>copy</goal>
+            </goals>
+            <configuration>
+              <artifactItems>
+                <artifactItem>
+                  <groupId>org.ow2.asm</groupId>
+                  <artifactId>asm</artifactId>
+                  <version>${asm.version}</version>
+                </artifactItem>
+              </artifactItems>
+              <outputDirectory>${project.build.directory}/jar-tools</outputDirectory>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.codehaus.mojo</groupId>
+        <artifactId>exec-maven-plugin</artifactId>
+        <executions>
+          <execution>
+            <id>libraries-are-cacheable</id>
+            <phase>prepare-package</phase>
+            <goals>
+              <goal>exec</goal>
+            </goals>
+            <configuration>
+              <executable>${java.home}/bin/java</executable>
+              <arguments>
+                <argument>-XX:TieredStopAtLevel=1</argument>
+                <argument>-cp</argument>
+                <argument>${project.build.directory}/jar-tools/asm-${asm.version}.jar</argument>
+                <argument>${project.basedir}/src/launcher/CacheableJars.java</argument>
+                <argument>${project.build.directory}/herald/lib</argument>
+              </arguments>
+            </configuration>
+          </execution>
         </executions>
       </plugin>
       <!-- Classes called *IT run ./herald itself and therefore need the jars. -->
@@ -226,7 +267,7 @@
         </plugins>
       </build>
     </profile>
-    <!-- For ./herald release: the SBOM, and the library that shrinks the jars. -->
+    <!-- For ./herald release: the SBOM. -->
     <profile>
       <id>release</id>
       <build>
@@ -248,29 +289,6 @@
                   <includeBomSerialNumber>false</includeBomSerialNumber>
                   <includeTestScope>false</includeTestScope>
                   <skipNotDeployed>false</skipNotDeployed>
-                </configuration>
-              </execution>
-            </executions>
-          </plugin>
-          <plugin>
-            <groupId>org.apache.maven.plugins</groupId>
-            <artifactId>maven-dependency-plugin</artifactId>
-            <executions>
-              <execution>
-                <id>release-tools-are-laid-out</id>
-                <phase>prepare-package</phase>
-                <goals>
-                  <goal>copy</goal>
-                </goals>
-                <configuration>
-                  <artifactItems>
-                    <artifactItem>
-                      <groupId>org.ow2.asm</groupId>
-                      <artifactId>asm</artifactId>
-                      <version>${asm.version}</version>
-                    </artifactItem>
-                  </artifactItems>
-                  <outputDirectory>${project.build.directory}/release-tools</outputDirectory>
                 </configuration>
               </execution>
             </executions>

@@ -29,9 +29,6 @@ import org.objectweb.asm.Opcodes;
 public final class SlimJars {
   private static final Pattern NATIVE = Pattern.compile(".*\\.(so|dll|dylib|jnilib|a)");
 
-  /** Signatures would not match the modified classes, and the class path does not require them. */
-  private static final Pattern SIGNATURE = Pattern.compile("META-INF/[^/]*\\.(SF|RSA|DSA|EC)");
-
   private static final String LZ4 = "liblz4-java.so";
   private static final LocalDateTime TIME = LocalDateTime.of(2026, 1, 1, 0, 0);
 
@@ -75,7 +72,6 @@ public final class SlimJars {
   private static boolean isNeeded(ZipEntry entry) {
     String name = entry.getName();
     return !entry.isDirectory()
-        && !SIGNATURE.matcher(name).matches()
         && (!NATIVE.matcher(name).matches() || ownLibraries.matcher(name).matches());
   }
 

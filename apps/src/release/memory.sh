@@ -135,7 +135,7 @@ load() {
 
 mkdir "$work/cgroup"
 seq -f %099g 10000 >"$work/lines"
-"$herald" version >/dev/null # creates the class archive, as a package would
+"$herald" version >/dev/null # creates the startup caches, as a package would
 # A cached file is charged to the cgroup that reads it first, so the smallest nodes get private copies.
 # With shared files, a replicated node appeared to fit in 256 MiB.
 home=$(dirname "$(readlink -f "$herald")")

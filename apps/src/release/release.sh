@@ -5,7 +5,7 @@
 #   ./herald release --test           also install and test them in a clean Debian system (as root)
 #
 # All files get the timestamp of the last commit, or SOURCE_DATE_EPOCH. The same commit, version and
-# JDKs then produce identical bytes, except for the class archive, which is not reproducible. Requires
+# JDKs then produce identical bytes, except for the startup caches, which are not reproducible. Requires
 # git, GNU tar, dpkg-deb, and JDK 25 or newer in JAVA_HOME or /usr/lib/jvm, whose runtime is bundled in
 # the packages. The Eclipse Temurin runtime works on any Linux with glibc 2.17 or newer.
 set -eu
@@ -14,7 +14,7 @@ sources=$home/apps/src/release
 work=$home/apps/target/release-work
 packages=$home/apps/target/release
 
-# From this version on, a class archive can be moved to another directory.
+# From this version on, a startup cache can be moved to another directory.
 JAVA_INCLUDED=25
 
 # jdeps -recursive reports the java.* modules, httpserver and unsupported. Without the others,
@@ -57,7 +57,7 @@ release() {
   pack "$plain" "$packages/herald-$number.tar.gz" gzip -n
   complete=$work/complete/herald-$number
   gather "$complete"
-  "$java" -cp "$home/apps/target/release-tools/*" "$sources/SlimJars.java" "$lib" "$complete/lib" "$processor"
+  "$java" -cp "$home/apps/target/jar-tools/*" "$sources/SlimJars.java" "$lib" "$complete/lib" "$processor"
   "$jdk/bin/jlink" --add-modules "$MODULES" --strip-debug --no-header-files --no-man-pages \
     --output "$complete/java"
   make_class_archive "$complete"
@@ -114,7 +114,7 @@ gather() {
 
 TOOLS="nsqd nsqlookupd nsqadmin nsq_tail nsq_stat nsq_pubsub nsq_to_file nsq_to_http nsq_to_nsq to_nsq"
 
-# Its class archive is created after installation.
+# Its startup caches are created after installation.
 make_debian_package() {
   root=$work/debian
   share=$root/usr/share
@@ -174,12 +174,16 @@ messages
 END
 }
 
-# The JVM compares the timestamps of the jars with those recorded in the archive.
+# Creates the JVM's own class archive and the startup caches, which record the timestamps of the jars.
 make_class_archive() {
   find "$1" -exec touch -h -d "@$epoch" {} +
   "$1/java/bin/java" -Xshare:dump >"$log" 2>&1 || fail "java -Xshare:dump failed; see $log"
   "$1/herald" version >"$log" 2>&1 || fail "herald version failed; see $log"
-  [ -s "$(echo "$1"/classes-*.jsa)" ] || fail "the class archive was not created; see $log"
+  for cache in "$1"/classes-*.jsa; do
+    [ ! -s "$cache" ] || continue
+    cat "$1"/classes-*.log >>"$log" 2>&1 || true
+    fail "a startup cache (class archive) was not created; see $log"
+  done
 }
 
 # Arguments: a directory, an archive, and the command that compresses it.

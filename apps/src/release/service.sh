@@ -44,7 +44,7 @@ has_logged() {
   journalctl --quiet _PID="$(process)" --grep="$@"
 }
 
-# Kills the creation of the class archive once it has started writing.
+# Kills the creation of the startup caches once it has started writing.
 interrupt_preparation() {
   rm /usr/lib/herald/classes-*
   setsid herald version >/dev/null 2>&1 &
@@ -145,7 +145,8 @@ systemctl restart --no-block herald
 await test -d /var/lib/herald/raft
 interrupt_preparation
 upgrade_unready
-[ -s "$(echo /usr/lib/herald/classes-*)" ] || fail "expected exactly one class archive"
+[ "$(find /usr/lib/herald/classes-* ! -empty -name '*.jsa' | wc -l) $(ls -d /usr/lib/herald/classes-* | wc -l)" = "2 2" ] ||
+  fail "expected exactly two startup caches"
 cp -a /usr/lib/herald /tmp/others
 for at in 10.0.0.2 10.0.0.3; do
   HERALD_HEAP=256m HERALD_JAVA_OPTS=-XX:TieredStopAtLevel=1 others /tmp/others/herald start \

@@ -22,6 +22,12 @@ public final class Main {
   private Main() {}
 
   public static void main(String[] arguments) {
+    setUp(arguments);
+    System.exit(HeraldCommand.run(NODE, System.out, System.err, arguments));
+  }
+
+  /** Prepares this process for a command line. */
+  static void setUp(String... arguments) {
     prepare();
     Optional<String> garbled = findGarbledInput(arguments, System.getenv());
     if (garbled.isPresent()) {
@@ -36,7 +42,6 @@ public final class Main {
     if (Boolean.getBoolean(LocalClusterNode.SUPERVISED)) {
       LocalClusterNode.exitWithSupervisor();
     }
-    System.exit(HeraldCommand.run(NODE, System.out, System.err, arguments));
   }
 
   /** Sets properties before the classes that read them are loaded. */

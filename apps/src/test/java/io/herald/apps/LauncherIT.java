@@ -40,8 +40,8 @@ class LauncherIT {
   @TempDir private Path directory;
 
   /**
-   * Uses the layout of {@code ./herald release}, and first runs it on a JVM that cannot create a
-   * class archive. The script then does without one, which saves most of a minute of CPU time.
+   * Uses the layout of {@code ./herald release}, and first runs it on a JVM that cannot create the
+   * startup caches. The script then does without them, which saves most of a minute of CPU time.
    */
   @BeforeAll
   static void layOut(@TempDir Path home) throws IOException {

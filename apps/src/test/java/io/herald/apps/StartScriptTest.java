@@ -22,15 +22,18 @@ import org.junit.jupiter.api.io.TempDir;
 class StartScriptTest {
   private static final Path SOURCES = Path.of("..").toAbsolutePath().normalize();
 
-  /** Creates class archives, and prints the last option of the JVM and the program's arguments. */
+  /** Creates the startup caches, records the options of the JVM, and prints the arguments. */
   private static final String JAVA =
       """
 #!/bin/sh
 [ "$1" != -fullversion ] || exec echo 'openjdk full version "17.0.1+12"'
 [ "$1" != -XshowSettings:properties ] || exec echo "    java.home = ${0%/bin/java}"
-for each in "$@"; do
-  case $each in -XX:ArchiveClassesAtExit=*) echo made >"${each#*=}"; echo made >>"$0.log" ;; esac
-done
+case "$*" in *StartupCache*)
+  for last; do :; done
+  echo made | tee "$last/nodes.jsa" "$last/commands.jsa" >>"$0.log"
+  [ -f "$0.crashes" ] || exit 0
+  echo SIGSEGV && exit 134
+esac
 umask >"$0.umask"
 echo "$@" >"$0.options"
 while [ "$1" != -jar ] && [ $# -gt 1 ]; do shift; done
@@ -78,20 +81,83 @@ echo "$@"
     }
   }
 
-  private int archivesMade() throws IOException {
+  private int trainings() throws IOException {
     return Files.readAllLines(directory.resolve("java/bin/java.log")).size();
   }
 
   @Test
-  void aClassArchiveOlderThanAJarIsRecreated() throws Exception {
+  void aCacheOlderThanAJarIsRecreated() throws Exception {
     install();
     run(script, "version");
     run(script, "version");
-    assertThat(archivesMade()).isEqualTo(1);
+    assertThat(trainings()).isEqualTo(1);
     Files.setLastModifiedTime(
         directory.resolve("lib/herald-broker.jar"), FileTime.from(Instant.now().plusSeconds(1)));
     run(script, "version");
-    assertThat(archivesMade()).isEqualTo(2);
+    assertThat(trainings()).isEqualTo(2);
+  }
+
+  /** An unpacked archive has the timestamps of its release. */
+  @Test
+  void aCacheOfOtherJarsIsReplacedEvenIfTheyAreOlder() throws Exception {
+    install();
+    Path old = Path.of(cache("version"));
+    Path jar = Files.writeString(directory.resolve("lib/herald-broker.jar"), "another release");
+    Files.setLastModifiedTime(jar, FileTime.from(Instant.EPOCH));
+    assertThat(Path.of(cache("version"))).hasContent("made").isNotEqualTo(old);
+    assertThat(old).doesNotExist();
+  }
+
+  @Test
+  void anOutdatedCacheIsNotUsedWhileAnotherProcessReplacesIt() throws Exception {
+    install();
+    Files.setLastModifiedTime(Path.of(cache("start")), FileTime.from(Instant.EPOCH));
+    Path owner = Path.of(Long.toString(ProcessHandle.current().pid()));
+    Files.createSymbolicLink(directory.resolve("classes-17.0.1+12-making"), owner);
+    assertThat(cache("start")).isEmpty();
+  }
+
+  @Test
+  void aNodeStartsAfterAnAnnouncedTrainingHasCrashed() throws Exception {
+    install();
+    Files.createFile(directory.resolve("java/bin/java.crashes"));
+    try (Fork first = Fork.start(directory, Map.of(), List.of(script.toString(), "start"))) {
+      assertThat(first.exitCode()).isZero();
+      assertThat(first.lines()).containsExactly("start");
+      assertThat(first.errors()).singleElement().asString().startsWith("Optimizing startup");
+    }
+    assertThat(cache("start")).isEmpty();
+    assertThat(trainings()).isEqualTo(1);
+    try (Stream<Path> files = Files.list(directory)) {
+      assertThat(files.filter(file -> file.getFileName().toString().matches("classes-.*log")))
+          .singleElement()
+          .satisfies(log -> assertThat(log).hasContent("SIGSEGV"));
+    }
+  }
+
+  @Test
+  void nodesAndCommandsHaveTheirOwnCachesUnlessTheUserHasOne() throws Exception {
+    install();
+    for (String line : List.of("start", "nsqlookupd", "cluster local", "verify data")) {
+      assertThat(cache(line)).as(line).endsWith(".nodes.jsa");
+    }
+    assertThat(cache("cluster status")).endsWith(".commands.jsa");
+    var own = Map.of("HERALD_JAVA_OPTS", "-XX:AOTCache=own.aot");
+    try (Fork herald = Fork.start(directory, own, List.of(script.toString(), "start"))) {
+      assertThat(herald.exitCode()).isZero();
+    }
+    assertThat(directory.resolve("java/bin/java.options")).content().doesNotContain(".jsa");
+  }
+
+  /** The path of the cache with which a command line runs; empty if there is none. */
+  private String cache(String line) throws Exception {
+    assertThat(run(script, line.split(" ", -1))).containsExactly(line);
+    String name = "-XX:SharedArchiveFile=";
+    return Stream.of(Files.readString(directory.resolve("java/bin/java.options")).split(" ", -1))
+        .filter(option -> option.startsWith(name))
+        .map(option -> option.substring(name.length()))
+        .findAny()
+        .orElse("");
   }
 
   @Test
@@ -151,7 +217,7 @@ echo "$@"
     }
     try (Stream<Path> files = Files.list(directory)) {
       assertThat(files.filter(file -> file.toString().endsWith(".jsa")))
-          .as("archives of classes")
+          .as("startup caches")
           .isNotEmpty()
           .allMatch(StartScriptTest::isForAll);
     }

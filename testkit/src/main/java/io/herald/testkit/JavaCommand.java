@@ -47,6 +47,9 @@ public final class JavaCommand {
     List<String> command = of(HERALD_HOME);
     command.add(argumentFile("common"));
     command.add(argumentFile("short-lived"));
+    if (featureVersion(HERALD_HOME) >= 25) {
+      command.add(argumentFile("java-25"));
+    }
     command.add("-Dio.netty.leakDetection.level=simple");
     return command;
   }
@@ -62,7 +65,7 @@ public final class JavaCommand {
   }
 
   /** The option that reads one of the launcher's argument files from the enclosing checkout. */
-  private static String argumentFile(String name) {
+  public static String argumentFile(String name) {
     for (Path above = Path.of("").toAbsolutePath(); above != null; above = above.getParent()) {
       Path file = above.resolve("apps/src/package/jvm/" + name + ".options");
       if (Files.exists(file)) {

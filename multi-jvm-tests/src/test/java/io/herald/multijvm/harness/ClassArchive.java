@@ -16,6 +16,7 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.spi.ToolProvider;
 import java.util.stream.Collectors;
@@ -23,14 +24,13 @@ import java.util.stream.Stream;
 import java.util.zip.CRC32;
 
 /**
- * A class data sharing archive like the one from {@code ./herald build}. Without it, a node spends
- * most of its startup time loading classes. It is created once for the classes under test and
- * reused by later runs. If that fails, so does every test that starts a node, because slow starts
- * would go unnoticed. Nodes with the Cassandra store load thousands more classes and use a separate
- * archive.
+ * The startup caches that {@code ./herald} would create. Without them, a node spends most of its
+ * startup time loading classes. They are created once for the classes under test and reused by
+ * later runs. If that fails, so does every test that starts a node, because slow starts would go
+ * unnoticed. Nodes with the Cassandra store load thousands more classes and use a separate cache.
  */
 public final class ClassArchive {
-  private static final Duration LIMIT = Duration.ofMinutes(2);
+  private static final Duration LIMIT = Duration.ofMinutes(4);
 
   /** Libraries that change a program's behavior merely by being on the class path. */
   private static final Pattern FOREIGN =
@@ -39,17 +39,57 @@ public final class ClassArchive {
   /** Bouncy Castle, which every node of a cluster loads. */
   private static final Pattern SIGNED = Pattern.compile("bc(prov|pkix|util)-");
 
-  private static List<String> options; // null until first requested
-  private static AssertionError failure; // null unless its training run has failed
-  private static volatile List<String> optionsOnCassandra; // null until there is a Cassandra
+  /** The commands that use the classes of a node. */
+  private static final Set<String> LIKE_NODES =
+      Set.of("start", "nsqd", "nsqlookupd", "nsqadmin", "verify", "backup", "restore", "import");
+
+  /** An AOT cache is ignored unless the training has opened the same packages. */
+  private static final String OPENS = "--add-opens=java.base/java.nio=ALL-UNNAMED";
+
+  private static final int JAVA = JavaCommand.featureVersion(JavaCommand.HERALD_HOME);
+
+  private static Caches caches; // null until first requested
+  private static AssertionError failure; // null unless their training run has failed
+  private static volatile Caches withCassandra; // null until there is a Cassandra
 
   private ClassArchive() {}
 
-  /** JVM options for a node: its class path and the archive. */
-  public static synchronized List<String> options() throws Exception {
-    if (options == null && failure == null) {
+  private record Caches(Path directory, String classPath) {
+    List<String> options(String kind) {
+      return List.of(
+          "-XX:SharedArchiveFile=" + directory.resolve(kind + ".jsa"), OPENS, "-cp", classPath);
+    }
+  }
+
+  /** JVM options for a node or any command: the cache, and last the class path. */
+  public static List<String> options() throws Exception {
+    return caches().options("nodes");
+  }
+
+  /** Like {@link #options()}, but faster for a command that needs few classes. */
+  static List<String> optionsFor(String command) throws Exception {
+    return LIKE_NODES.contains(command) ? options() : caches().options("commands");
+  }
+
+  static List<String> optionsOnCassandra() throws Exception {
+    Caches own = withCassandra;
+    return own == null ? options() : own.options("nodes");
+  }
+
+  /** Creates the cache for nodes with the Cassandra store, using these launch options. */
+  static void learn(LaunchOptions onCassandra) throws Exception {
+    List<String> flags = onCassandra.heraldFlags();
+    List<String> settings = new ArrayList<>();
+    for (int i = 0; i < flags.size(); i += 2) {
+      settings.add(flags.get(i) + "=" + flags.get(i + 1));
+    }
+    withCassandra = caches("classes-cassandra", settings);
+  }
+
+  private static synchronized Caches caches() throws Exception {
+    if (caches == null && failure == null) {
       try {
-        options = options("classes", List.of());
+        caches = caches("classes", List.of());
       } catch (AssertionError failed) {
         failure = failed; // so that the other tests do not repeat the run
       }
@@ -57,40 +97,18 @@ public final class ClassArchive {
     if (failure != null) {
       throw new AssertionError(failure.getMessage(), failure);
     }
-    return options;
+    return caches;
   }
 
-  /** JVM options for a node with the Cassandra or replicated store, which share many classes. */
-  static List<String> optionsOnCassandra() throws Exception {
-    List<String> own = optionsOnCassandra;
-    return own == null ? options() : own;
-  }
-
-  /** Creates the archive for nodes with the Cassandra store, using these launch options. */
-  static void learn(LaunchOptions onCassandra) throws Exception {
-    List<String> flags = onCassandra.heraldFlags();
-    List<String> settings = new ArrayList<>();
-    for (int i = 0; i < flags.size(); i += 2) {
-      settings.add(flags.get(i) + "=" + flags.get(i + 1));
-    }
-    optionsOnCassandra = options("classes-cassandra", settings);
-  }
-
-  private static List<String> options(String name, List<String> settings) throws Exception {
+  private static Caches caches(String name, List<String> settings) throws Exception {
     List<Path> jars = jars();
     String classPath =
         jars.stream().map(Path::toString).collect(Collectors.joining(File.pathSeparator));
-    int java = JavaCommand.featureVersion(JavaCommand.HERALD_HOME);
-    Path archive = WorkDirectory.target().resolve(name + java + "-" + fingerprint(jars) + ".jsa");
-    if (!Files.exists(archive)) {
-      make(archive, classPath, settings);
+    Path directory = WorkDirectory.target().resolve(name + JAVA + "-" + fingerprint(jars));
+    if (!Files.exists(directory)) {
+      make(directory, classPath, settings);
     }
-    return List.of(
-        "-XX:SharedArchiveFile=" + archive,
-        "-Xlog:cds=off", // so that all output comes from the node
-        "-Xlog:cds+dynamic=off",
-        "-cp",
-        classPath);
+    return new Caches(directory, classPath);
   }
 
   /** The test class path without the tests and test-only libraries. */
@@ -111,8 +129,8 @@ public final class ClassArchive {
   }
 
   /**
-   * Removes a jar's signature, as a release does. The JVM would verify it at every start, and does
-   * not archive signed classes.
+   * Removes a jar's signature, as the build does for {@code ./herald}. The JVM would verify it at
+   * every start, and does not archive signed classes.
    */
   private static Path unsigned(Path jar) throws IOException {
     if (!SIGNED.matcher(jar.getFileName().toString()).lookingAt()) {
@@ -155,24 +173,27 @@ public final class ClassArchive {
     return jar;
   }
 
-  private static void make(Path archive, String classPath, List<String> settings) throws Exception {
+  private static void make(Path directory, String classPath, List<String> settings)
+      throws Exception {
     Path data = WorkDirectory.create();
-    Path made = data.resolveSibling(data.getFileName() + ".jsa");
     List<String> command = JavaCommand.forHerald();
-    command.addAll(List.of("-XX:+UseG1GC", "-XX:ArchiveClassesAtExit=" + made));
+    command.addAll(List.of(JavaCommand.argumentFile("training"), OPENS));
     command.add("-Dherald.training-minutes=60"); // unlike LIMIT, it does not scale with the load
-    command.addAll(List.of("-cp", classPath, "io.herald.apps.TrainingRun", data.toString()));
+    command.addAll(List.of("-cp", classPath, "io.herald.apps.StartupCache", data.toString()));
     command.addAll(settings);
     ChildProcess training = ChildProcess.start(command, WorkDirectory.newLog("training"));
-    training.closeInput(); // it runs a pipe that reads standard input to its end
     boolean hasEnded = Await.isMetWithin(LIMIT, () -> !training.isAlive());
     training.kill9();
-    if (!hasEnded || training.awaitEnd(LIMIT) != 0 || Files.notExists(made)) {
+    if (!hasEnded || training.awaitEnd(LIMIT) != 0) {
       throw new AssertionError(
-          "the training run for the class archive %s: %s"
+          "the training run for the startup caches %s: %s"
               .formatted(hasEnded ? "has failed" : "does not end", training.logTail()));
     }
-    Files.move(made, archive, StandardCopyOption.ATOMIC_MOVE); // never expose a partial archive
+    Path made = WorkDirectory.create();
+    for (String file : List.of("nodes.jsa", "commands.jsa")) {
+      Files.move(data.resolve(file), made.resolve(file));
+    }
+    Files.move(made, directory, StandardCopyOption.ATOMIC_MOVE); // never expose a part of them
     WorkDirectory.delete(data);
   }
 

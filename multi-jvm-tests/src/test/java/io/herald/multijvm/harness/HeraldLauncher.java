@@ -49,12 +49,11 @@ public final class HeraldLauncher {
     List<String> command = JavaCommand.forHerald();
     command.add("-Xmx" + options.maxHeapMebibytes() + "m");
     command.add("-XX:+UseG1GC");
-    command.addAll(List.of("--add-opens", "java.base/java.nio=ALL-UNNAMED"));
     command.add("-Duser.language=fa"); // a locale with other digits must change nothing
     command.addAll(options.javaOptions());
     String flags = String.join("=", options.heraldFlags()) + options.flags();
-    boolean isSharded = flags.contains("--cassandra") || flags.contains("--store=replicated");
-    command.addAll(isSharded ? ClassArchive.optionsOnCassandra() : ClassArchive.options());
+    command.addAll(
+        flags.contains("--cassandra") ? ClassArchive.optionsOnCassandra() : ClassArchive.options());
     return command;
   }
 

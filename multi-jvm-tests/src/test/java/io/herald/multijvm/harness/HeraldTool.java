@@ -55,7 +55,7 @@ public final class HeraldTool {
     command.addAll(JavaCommand.forHerald());
     command.addAll(options);
     command.add("-XX:+UseSerialGC");
-    command.addAll(ClassArchive.options());
+    command.addAll(ClassArchive.optionsFor(arguments.isEmpty() ? "" : arguments.get(0)));
     command.add("io.herald.apps.Main");
     command.addAll(arguments);
     return ChildProcess.start(command, WorkDirectory.newLog("tool"));

@@ -24,7 +24,7 @@ public final class PipeProcess implements AutoCloseable {
     List<String> command = JavaCommand.forHerald();
     command.addAll(List.of("-Xmx256m", "-XX:+UseSerialGC"));
     command.addAll(javaOptions);
-    command.addAll(ClassArchive.options());
+    command.addAll(ClassArchive.optionsFor("pipe"));
     command.addAll(List.of("io.herald.apps.Main", "pipe"));
     command.addAll(words);
     process = ChildProcess.start(command, WorkDirectory.newLog("pipe"));

@@ -44,7 +44,7 @@ final class Kubelet implements AutoCloseable {
     this.network = network;
     this.files = plane.files();
     List<String> java = JavaCommand.forHerald();
-    java.addAll(List.of("-Xmx256m", "--add-opens", "java.base/java.nio=ALL-UNNAMED"));
+    java.add("-Xmx256m");
     java.addAll(ClassArchive.options());
     Files.writeString(
         files.resolve("herald"),
