@@ -1,6 +1,7 @@
 package io.herald.apps;
 
 import java.io.IOException;
+import java.lang.ProcessBuilder.Redirect;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -66,7 +67,9 @@ public final class StartupCache {
     command.addAll(options);
     command.addAll(List.of("-cp", System.getProperty("java.class.path")));
     command.addAll(program);
-    int code = new ProcessBuilder(command).inheritIO().start().waitFor();
+    Process java = new ProcessBuilder(command).inheritIO().redirectInput(Redirect.PIPE).start();
+    java.getOutputStream().close(); // the training runs a pipe that reads its input to the end
+    int code = java.waitFor();
     if (code != 0) {
       throw new IOException("java " + String.join(" ", options) + " exited with " + code);
     }
