@@ -12,7 +12,6 @@ import io.herald.persistence.cursor.OffsetRanges;
 import io.herald.persistence.partition.Restores;
 import io.herald.persistence.partition.Segment;
 import io.herald.protocol.message.MessageBatch;
-import io.herald.protocol.name.ChannelName;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -55,13 +54,14 @@ final class BatchSource implements ChannelParts.Part {
 
   private final ChannelContext context;
   private final HeapBudget budget;
-  private final ChannelName name;
   private final ChannelLedger ledger;
   private final Restores restores;
   private final DeferredAhead deferred;
   private final Deque<MessageBatch> batches = new ArrayDeque<>();
 
-  private OffsetRanges foreign = OffsetRanges.EMPTY;
+  /** The offsets that are known to be for other channels. The log may contain more of them. */
+  OffsetRanges foreign = OffsetRanges.EMPTY;
+
   private long bufferedBytes;
   private long countedBytes; // bytes currently charged to the budget
   private long readableTo;
@@ -85,7 +85,6 @@ final class BatchSource implements ChannelParts.Part {
   BatchSource(ChannelContext context, ChannelLedger ledger, DeferredAhead deferred) {
     this.context = context;
     this.budget = HeapBudget.READ_AHEAD.of(context.spec().partition().topic());
-    this.name = context.spec().name();
     this.ledger = ledger;
     this.restores = context.spec().restores();
     this.deferred = deferred;
@@ -139,15 +138,6 @@ final class BatchSource implements ChannelParts.Part {
         foreignCount(ledger.readOffset(), readableTo)
             + ledger.cancelledUnread().within(0, readableTo).offsetCount();
     return Math.max(0, ahead - notForIt - unreadLost() - unreadDeferred());
-  }
-
-  /** The offsets that are known to be for other channels. The log may contain more of them. */
-  OffsetRanges foreign() {
-    return foreign;
-  }
-
-  void foreign(OffsetRanges offsets) {
-    foreign = offsets;
   }
 
   long foreignCount(long from, long to) {
@@ -237,7 +227,7 @@ final class BatchSource implements ChannelParts.Part {
    */
   long tailAdvanced(ChannelProtocol.TailAdvanced advanced) {
     MessageBatch batch = advanced.batch();
-    deferred.note(batch, name, NodeClock.millis());
+    deferred.note(batch, context.spec().name(), NodeClock.millis());
     long added = makeReadable(advanced.tail());
     boolean isNext = batches.isEmpty() && batch.contains(ledger.readOffset());
     if (isNext && !isAsking && reading == null && ledger.consumerCount() > 0) {
@@ -334,7 +324,7 @@ final class BatchSource implements ChannelParts.Part {
         return null;
       } else if (batch.baseOffset() > ledger.readOffset()) {
         lose(batch.baseOffset());
-      } else if (!batch.metadata().isFor(name)) {
+      } else if (!batch.metadata().isFor(context.spec().name())) {
         ledger.skipForeign(Math.min(batch.endOffset(), readableTo));
       } else {
         return batch;

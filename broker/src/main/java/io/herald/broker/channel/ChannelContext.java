@@ -2,9 +2,12 @@ package io.herald.broker.channel;
 
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.javadsl.ActorContext;
+import akka.actor.typed.javadsl.AskPattern;
 import akka.actor.typed.javadsl.TimerScheduler;
+import akka.pattern.StatusReply;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.history.HistoryReader;
 import io.herald.broker.history.ReadReply;
@@ -13,6 +16,7 @@ import io.herald.broker.read.ChannelReader;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.Discards;
 import io.herald.cluster.leadership.LeaderEpoch;
+import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
 import java.time.Duration;
@@ -21,6 +25,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.slf4j.Logger;
 
 /**
@@ -130,6 +135,15 @@ record ChannelContext(
     partition.tell(
         new PartitionProtocol.Read(
             offset, aheadBytes, actor.getSelf(), reply -> resumed(() -> next.accept(reply))));
+  }
+
+  <T> CompletionStage<T> askTopics(
+      Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> message) {
+    return AskPattern.askWithStatus(
+        shared.directory().topics(),
+        message::apply,
+        Timeouts.BROKER_REQUEST,
+        actor.getSystem().scheduler());
   }
 
   /** Runs {@code next} once the partition retains the messages from an offset on for an undo. */

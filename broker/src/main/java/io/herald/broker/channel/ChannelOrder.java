@@ -9,7 +9,6 @@ import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.OnFailure;
 import io.herald.config.OrderBy;
 import io.herald.protocol.message.MessageBatch;
-import java.time.Duration;
 import java.util.stream.LongStream;
 
 /**
@@ -27,7 +26,7 @@ final class ChannelOrder implements ChannelParts.Part {
   private final Expiring expiring = new Expiring();
   private final MessageFetch keyFetch;
   private final MessageFetch ageFetch;
-  private final ExpiryClock expiry = new ExpiryClock();
+  final ExpiryClock expiry = new ExpiryClock(); // for the waiting messages
   private OrderBy by = OrderBy.NONE;
   private SharedKeyHashes keys;
 
@@ -67,10 +66,6 @@ final class ChannelOrder implements ChannelParts.Part {
         context.partition().path().toSerializationFormat(), by, context.work());
   }
 
-  void ttl(Duration ttl) {
-    expiry.ttl(ttl);
-  }
-
   long hash(MessageBatch batch, long offset) {
     return keys.of(batch, offset);
   }
@@ -83,11 +78,6 @@ final class ChannelOrder implements ChannelParts.Part {
     if (nextWakeMillis() <= now) {
       ageFetch.begin(expiring.next(now));
     }
-  }
-
-  /** Checks the waiting messages for expiry at once, because another message has just expired. */
-  void foundExpired() {
-    expiry.foundExpired();
   }
 
   @Override

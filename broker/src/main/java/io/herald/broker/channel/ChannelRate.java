@@ -1,6 +1,5 @@
 package io.herald.broker.channel;
 
-import akka.actor.typed.javadsl.AskPattern;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.delivery.Allowance;
 import io.herald.broker.delivery.ChannelLedger;
@@ -10,9 +9,7 @@ import io.herald.broker.delivery.RateLoan;
 import io.herald.broker.request.BorrowRate;
 import io.herald.broker.request.PartitionResults;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.ChannelSettings;
-import java.util.concurrent.CompletionStage;
 
 /**
  * Applies a channel's rate limits in one partition. A topic's only partition uses its own {@link
@@ -84,8 +81,11 @@ final class ChannelRate implements ChannelParts.Part {
     if (request == null) {
       return;
     }
+    ChannelSpec spec = context.spec();
+    var borrow = new BorrowRate(spec.name(), spec.partition().index(), request);
     context.when(
-        send(request),
+        context.<PartitionResults>askTopics(
+            replyTo -> new TopicsProtocol.Ask(spec.partition().topic(), borrow, replyTo)),
         (results, failure) -> {
           if (failure == null) {
             asking.answered(results.as(BorrowRate.Lent.class).get(0).tokens(), NodeClock.millis());
@@ -93,16 +93,6 @@ final class ChannelRate implements ChannelParts.Part {
             asking.failed(NodeClock.millis());
           }
         });
-  }
-
-  private CompletionStage<PartitionResults> send(RateLoan.Request request) {
-    ChannelSpec spec = context.spec();
-    BorrowRate borrow = new BorrowRate(spec.name(), spec.partition().index(), request);
-    return AskPattern.<TopicsProtocol.Command, PartitionResults>askWithStatus(
-        context.shared().directory().topics(),
-        replyTo -> new TopicsProtocol.Ask(spec.partition().topic(), borrow, replyTo),
-        Timeouts.BROKER_REQUEST,
-        context.actor().getSystem().scheduler());
   }
 
   /** Serves a partition's request. Only partition 0 gets them, including its own. */

@@ -30,44 +30,25 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** Serves the administrative requests of a {@link Channel}, in its actor. */
-final class ChannelRequests implements ChannelAccess {
+record ChannelRequests(
+    ChannelContext context,
+    ChannelLedger ledger,
+    ChannelCursor cursor,
+    Delivery delivery,
+    DeadLetterPublisher deadLetters,
+    TimelineRecorder timeline,
+    Runnable afterSeek)
+    implements ChannelAccess {
   private static final String SEEKING = "the channel is being moved to another offset; try again";
   private static final String CANNOT_AWAIT =
       "the channel is stopping or has too many pending dead letters; try again";
-
-  private final ChannelContext context;
-  private final ChannelSpec spec;
-  private final ChannelLedger ledger;
-  private final ChannelCursor cursor;
-  private final Delivery delivery;
-  private final DeadLetterPublisher deadLetters;
-  private final TimelineRecorder timeline;
-  private final Runnable afterSeek;
-
-  ChannelRequests(
-      ChannelContext context,
-      ChannelLedger ledger,
-      ChannelCursor cursor,
-      Delivery delivery,
-      DeadLetterPublisher deadLetters,
-      TimelineRecorder timeline,
-      Runnable afterSeek) {
-    this.context = context;
-    this.spec = context.spec();
-    this.ledger = ledger;
-    this.cursor = cursor;
-    this.delivery = delivery;
-    this.deadLetters = deadLetters;
-    this.timeline = timeline;
-    this.afterSeek = afterSeek;
-  }
 
   /**
    * Runs {@code store} once the partition retains the messages from an offset on, which an
    * administrator is discarding. No progress is stored until then, or retention could delete them.
    */
   void keepDiscarded(long from, Runnable store) {
-    if (from >= delivery.batches.readableTo() || spec.partition().topic().isEphemeral()) {
+    if (from >= delivery.batches.readableTo() || context.spec().partition().topic().isEphemeral()) {
       store.run();
     } else {
       cursor.suspend();
@@ -76,18 +57,13 @@ final class ChannelRequests implements ChannelAccess {
   }
 
   @Override
-  public ChannelLedger ledger() {
-    return ledger;
-  }
-
-  @Override
   public Restores restores() {
-    return spec.restores();
+    return context.spec().restores();
   }
 
   @Override
   public long startOffset() {
-    return spec.startOffset();
+    return context.spec().startOffset();
   }
 
   @Override
@@ -137,7 +113,7 @@ final class ChannelRequests implements ChannelAccess {
 
   @Override
   public OffsetRanges foreign() {
-    return delivery.batches.foreign();
+    return delivery.batches.foreign;
   }
 
   @Override

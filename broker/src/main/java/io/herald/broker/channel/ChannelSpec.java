@@ -27,28 +27,6 @@ public record ChannelSpec(
     Restores restores,
     CanceledKeys canceled) {
 
-  /** A channel of a partition without markers. */
-  public ChannelSpec(
-      PartitionId partition,
-      ChannelName name,
-      long startOffset,
-      long replayedTo,
-      boolean isNew,
-      boolean isVolatile,
-      boolean isOrdered,
-      Restores restores) {
-    this(
-        partition,
-        name,
-        startOffset,
-        replayedTo,
-        isNew,
-        isVolatile,
-        isOrdered,
-        restores,
-        new CanceledKeys());
-  }
-
   /** The form used in log lines: {@code topic orders, channel billing, partition 0}. */
   @Override
   public String toString() {

@@ -1,9 +1,6 @@
 package io.herald.broker.channel;
 
 import akka.Done;
-import akka.actor.typed.ActorRef;
-import akka.actor.typed.javadsl.AskPattern;
-import akka.pattern.StatusReply;
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicsProtocol;
@@ -17,7 +14,6 @@ import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.cluster.runtime.Timeouts;
 import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -36,7 +32,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
-import java.util.function.Function;
 
 /**
  * Publishes messages that have exhausted their attempts to the dead-letter topic, and then marks
@@ -279,15 +274,17 @@ final class DeadLetterPublisher implements MessageFetch.Receiver, ChannelParts.P
         FramedMessages.of(bodies, 0, PublishMetadata.UNKNOWN.with(headers.build()));
     var keep = new CreateChannel(DeadLetterTopic.REDRIVE, List.of());
     String key = spec.partition().toString();
-    return this.<Done>ask(
+    return context
+        .<Done>askTopics(
             replyTo -> new TopicsProtocol.CreateTopic(to, TopicSpec.UNSPECIFIED, true, replyTo))
         .exceptionallyCompose(failure -> CompletableFuture.failedStage(beforeStoring(failure)))
         .thenCompose(
             done ->
-                this.<PartitionResults>ask(replyTo -> new TopicsProtocol.Ask(to, keep, replyTo)))
+                context.<PartitionResults>askTopics(
+                    replyTo -> new TopicsProtocol.Ask(to, keep, replyTo)))
         .thenCompose(
             done ->
-                ask(
+                context.askTopics(
                     replyTo ->
                         new TopicsProtocol.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
   }
@@ -298,15 +295,6 @@ final class DeadLetterPublisher implements MessageFetch.Receiver, ChannelParts.P
             && rejection.reason() == Reason.OUTCOME_UNKNOWN
         ? BrokerException.notStored(rejection.getMessage())
         : failure;
-  }
-
-  private <T> CompletionStage<T> ask(
-      Function<ActorRef<StatusReply<T>>, TopicsProtocol.Command> message) {
-    return AskPattern.askWithStatus(
-        context.shared().directory().topics(),
-        message::apply,
-        Timeouts.BROKER_REQUEST,
-        context.actor().getSystem().scheduler());
   }
 
   private void published(TopicName to, Throwable failure) {

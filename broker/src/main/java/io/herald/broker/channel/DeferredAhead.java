@@ -170,17 +170,10 @@ public final class DeferredAhead {
    * assumed to be a deferred message, so the count may become too low but never too high.
    */
   void excludeCancelled(OffsetRanges cancelled) {
-    if (cancelled.isEmpty()) {
-      return;
-    }
-    for (int left = spans.size(); left > 0; left--) {
+    for (int left = cancelled.isEmpty() ? 0 : spans.size(); left > 0; left--) {
       DeferredSpan span = spans.removeFirst();
-      DeferredSpan rest = without(span, cancelled.within(span.from(), span.to()));
       count -= notDue(span);
-      if (rest != null) {
-        spans.addLast(rest);
-        count += notDue(rest);
-      }
+      keep(without(span, cancelled.within(span.from(), span.to())));
     }
     charge();
   }
@@ -192,14 +185,17 @@ public final class DeferredAhead {
       count -= notDue(span);
       OffsetRanges kept = lost.gapsWithin(span.from(), span.to());
       for (int range = 0; range < kept.rangeCount(); range++) {
-        DeferredSpan rest = surelyWithin(span, kept.start(range), kept.end(range));
-        if (rest != null) {
-          spans.addLast(rest);
-          count += notDue(rest);
-        }
+        keep(surelyWithin(span, kept.start(range), kept.end(range)));
       }
     }
     charge();
+  }
+
+  private void keep(DeferredSpan rest) {
+    if (rest != null) {
+      spans.addLast(rest);
+      count += notDue(rest);
+    }
   }
 
   /** Returns a span without these offsets, or null if nothing is left. */

@@ -32,14 +32,12 @@ import io.herald.config.ChannelSettings;
 import io.herald.config.ChannelSettings.Envelope;
 import io.herald.config.ChannelSettings.Unwanted;
 import io.herald.persistence.cursor.OffsetRanges;
-import io.herald.persistence.partition.Restores;
 import io.herald.protocol.message.CloudEvents;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageBatch;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.message.Origins;
 import io.herald.protocol.message.Origins.Origin;
-import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
 import java.time.Duration;
 import java.util.List;
@@ -62,9 +60,7 @@ final class Delivery {
 
   private final ChannelContext context;
   private final TopicName topic;
-  private final ChannelName name;
   private final ChannelLedger ledger;
-  private final Restores restores;
   private final Counts stats;
   private final Counts earlier; // the counts from before this actor started
   private final LatencyWindow finishDelays;
@@ -126,14 +122,12 @@ final class Delivery {
       ChannelStats stats) {
     int partition = context.spec().partition().index();
     this.topic = context.spec().partition().topic();
-    this.name = context.spec().name();
     this.context = context;
     this.ledger = ledger;
     this.reportedDead = ledger.deadLetteredCount();
     this.reportedExpired = ledger.expiredCount();
     this.work = context.work();
     ledger.yieldWhen(work::isOver);
-    this.restores = context.spec().restores();
     this.replayedTo = replayedTo;
     this.stats = stats.partition(partition);
     this.earlier = this.stats.copy();
@@ -203,7 +197,7 @@ final class Delivery {
     rate.configure(settings, partitions);
     isSkipping = settings.skip();
     envelope = settings.envelope() == Envelope.CLOUDEVENTS ? new CloudEvents(topic) : null;
-    settlements.configure(topic, name, settings);
+    settlements.configure(topic, context.spec().name(), settings);
   }
 
   boolean isSkipping() {
@@ -250,7 +244,8 @@ final class Delivery {
         Math.max(
             ledger.skippedCount() + batches.foreignCount(ledger.readOffset(), batches.readableTo()),
             batches.foreignCount(startOffset, batches.readableTo()));
-    stats.continueFrom(MESSAGES, restores.count(startOffset, batches.readableTo()) - foreign);
+    stats.continueFrom(
+        MESSAGES, context.spec().restores().count(startOffset, batches.readableTo()) - foreign);
     stats.continueFrom(REQUEUED, ledger.counters().requeued());
     stats.continueFrom(TIMED_OUT, ledger.counters().timedOut());
   }
@@ -264,7 +259,7 @@ final class Delivery {
   void ttl(Duration ttl) {
     ttlMillis = ttl.toMillis();
     expiry.ttl(ttl);
-    order.ttl(ttl);
+    order.expiry.ttl(ttl);
   }
 
   boolean hasTtl() {
@@ -279,8 +274,8 @@ final class Delivery {
     ledger.trustClock(NodeClock.isTrusted(), now);
     ledger.ttl(hasTtl() && NodeClock.mayExpire(ttlMillis) ? ttlMillis : 0);
     long seemsExpiredTo = hasTtl() ? NodeClock.seemsExpiredTo(ttlMillis, now) : 0;
-    if (ledger.withholdTo(seemsExpiredTo, NodeClock.misdatedFromMillis(), now)) {
-      order.foundExpired(); // the TTL of the messages behind the withheld ones runs again
+    if (ledger.order().withholdTo(seemsExpiredTo, NodeClock.misdatedFromMillis(), now)) {
+      order.expiry.foundExpired(); // the TTL of the messages behind the withheld ones runs again
     }
   }
 
@@ -372,13 +367,13 @@ final class Delivery {
   long dropBelow(long upTo) {
     boolean isReadingThere = ledger.readOffset() < upTo;
     long end = Math.min(upTo, batches.readableTo());
-    OffsetRanges gaps = restores.gaps().within(ledger.readOffset(), end);
+    OffsetRanges gaps = context.spec().restores().gaps().within(ledger.readOffset(), end);
     long dropped = 0;
     for (int n = 0; n < gaps.rangeCount(); n++) { // offset gaps must not count as dropped
-      dropped += ledger.dropBelow(gaps.start(n), batches.foreign());
+      dropped += ledger.dropBelow(gaps.start(n), batches.foreign);
       ledger.skipUnread(gaps.end(n));
     }
-    dropped += ledger.dropBelow(end, batches.foreign());
+    dropped += ledger.dropBelow(end, batches.foreign);
     if (isReadingThere) {
       batches.release();
     }
@@ -662,7 +657,7 @@ final class Delivery {
       filtered = batch;
       long now = NodeClock.millis();
       applyTimeLimits(now);
-      boolean isForIt = batch.metadata().isFor(name);
+      boolean isForIt = batch.metadata().isFor(context.spec().name());
       long dueMillis = batch.deferrals().dueMillisOf(offset);
       noteDelay(dueMillis, batch);
       long born = capped(batch.deliverableMillis(offset), batch, now);
@@ -688,7 +683,7 @@ final class Delivery {
               });
       if (outcome == Redelivery.EXPIRED) {
         expiry.foundExpired();
-        order.foundExpired();
+        order.expiry.foundExpired();
       }
     }
 

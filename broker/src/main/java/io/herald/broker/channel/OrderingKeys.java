@@ -25,9 +25,6 @@ public final class OrderingKeys {
   /** The hash of a message without a key. */
   public static final long NO_KEY = 0;
 
-  /** A header that overrides the name of the client that published a message. */
-  static final String PUBLISHER_HEADER = Headers.PUBLISHER;
-
   /** Longer keys are truncated. At worst, two different keys are then treated as one. */
   static final int KEY_CHARS_MAX = 1024;
 
@@ -115,7 +112,7 @@ public final class OrderingKeys {
   private String inHeaders(String json) {
     examinedBytes += json.length();
     boolean isPublisher = orderBy.kind() == OrderBy.Kind.PUBLISHER;
-    return truncated(Headers.valueIn(json, isPublisher ? PUBLISHER_HEADER : orderBy.name()));
+    return truncated(Headers.valueIn(json, isPublisher ? Headers.PUBLISHER : orderBy.name()));
   }
 
   @SuppressWarnings("ReferenceEquality") // a position is valid only for the same array

@@ -80,12 +80,8 @@ final class Prefetch implements MessageFetch.Receiver {
   }
 
   private boolean isInUse(long offset) {
-    return view.isTracked(offset) && !isUpcoming(offset);
-  }
-
-  private boolean isUpcoming(long offset) {
     Place place = view.at(offset).place();
-    return place == Place.WAITING || place == Place.DEFERRED;
+    return view.isTracked(offset) && place != Place.WAITING && place != Place.DEFERRED;
   }
 
   @Override

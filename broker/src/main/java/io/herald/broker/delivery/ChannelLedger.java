@@ -93,15 +93,6 @@ public final class ChannelLedger {
   private long respondedMillis;
   private long pacedMillis;
 
-  /** Creates the ledger of an unordered channel. */
-  public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random) {
-    this(limits, recovered, random, Order.NONE);
-  }
-
-  public ChannelLedger(Limits limits, CursorState recovered, RandomGenerator random, Order rule) {
-    this(limits, recovered, random, rule, Policy.NONE);
-  }
-
   /**
    * Recovers a ledger from a stored cursor. Unfinished messages will be redelivered. The caller
    * must {@link #resume} the cursor's leases.
@@ -131,19 +122,10 @@ public final class ChannelLedger {
   // ---- consumers
 
   /**
-   * Adds a consumer with ready count 0. In an unordered channel, it receives new messages only if
-   * no consumer with a closer {@code proximity} has capacity.
+   * Adds a connection, or a single request from a polling client, with ready count 0. In an
+   * unordered channel, it receives new messages only if no closer consumer has capacity.
    *
    * @param sampleRate percentage of messages that it receives, 1..99; 0 = all
-   */
-  public void addConsumer(
-      long consumer, long msgTimeoutMillis, int sampleRate, Proximity proximity) {
-    addConsumer(consumer, msgTimeoutMillis, sampleRate, proximity, null);
-  }
-
-  /**
-   * Adds a consumer, which is either a connection or a single request from a polling client.
-   *
    * @param poller identifies the polling client, so that its speed is measured across all of its
    *     requests; null for a connection
    */
@@ -302,18 +284,18 @@ public final class ChannelLedger {
 
   /** Pauses or resumes delivery. FIN, REQ, TOUCH and timeouts still work while paused. */
   public void pause(boolean nowPaused) {
-    window.pause(nowPaused);
+    window.isPaused = nowPaused;
   }
 
   /** Limits how many messages may be delivered now, regardless of consumer capacity. */
   public void allow(int deliveries) {
-    window.allow(deliveries);
+    window.allowance = deliveries;
   }
 
   /** Records that a slow rate limit has let a message through, so that a restart remembers it. */
   public void notePaced(long nowMillis) {
     pacedMillis = nowMillis;
-    changes.requireFlush();
+    changes.isRequired = true;
   }
 
   /** Sets the policy for later deliveries and failures. */
@@ -340,19 +322,7 @@ public final class ChannelLedger {
 
   /** Sets the age after which messages are no longer delivered; 0 = no limit. */
   public void ttl(long millis) {
-    newMessages.ttl(millis);
-  }
-
-  /**
-   * Withholds the messages whose TTL began at or before this time, because they seem expired by a
-   * clock that may be wrong; 0 = none. They stay unfinished while others pass them. They are
-   * delivered after all if a later call neither covers them nor finds them expired.
-   *
-   * @param misdatedFromMillis messages from this time on are younger than they seem
-   * @return whether a withholding that may have delayed other messages has just ended
-   */
-  public boolean withholdTo(long bornMillis, long misdatedFromMillis, long nowMillis) {
-    return order.withholdTo(bornMillis, misdatedFromMillis, nowMillis);
+    newMessages.ttlMillis = millis;
   }
 
   /**
@@ -435,7 +405,7 @@ public final class ChannelLedger {
       throw new IllegalArgumentException(
           "offered offset " + baseOffset + ", but the next offset is " + messages.end());
     }
-    return window.isPaused()
+    return window.isPaused
         ? 0
         : newMessages.offer(baseOffset, count, deferrals, publishedMillis, nowMillis, sink);
   }
@@ -448,7 +418,7 @@ public final class ChannelLedger {
    */
   public int offerTried(
       int count, Origin origin, Deferrals deferrals, long bornMillis, long nowMillis) {
-    return window.isPaused()
+    return window.isPaused
         ? 0
         : newMessages.offerTried(count, origin, deferrals, bornMillis, nowMillis);
   }
@@ -506,7 +476,7 @@ public final class ChannelLedger {
    * so that the caller can find expired ones.
    */
   public long[] takeOldest(int max) {
-    return window.isPaused() ? Redeliveries.NOTHING : redeliveries.takeOldest(max);
+    return window.isPaused ? Redeliveries.NOTHING : redeliveries.takeOldest(max);
   }
 
   /**
@@ -620,7 +590,7 @@ public final class ChannelLedger {
     }
     boolean isDeferred =
         offset >= messages.end()
-            ? dueMillis > nowMillis || newMessages.isCancelled(offset)
+            ? dueMillis > nowMillis || cancelledUnread().contains(offset)
             : messages.state(messages.find(offset)) == DEFERRED
                 || (dueMillis > nowMillis && waitsUntried(offset));
     return isDeferred && remove(offset);
@@ -706,19 +676,11 @@ public final class ChannelLedger {
 
   /**
    * Handles REQ. Without a delay, the message goes to the end of the queue; otherwise it is
-   * deferred.
-   *
-   * @return false if the message is not in flight to this consumer, or too many are deferred
-   */
-  public boolean requeue(long consumer, long offset, long delayMillis, long nowMillis) {
-    return requeue(consumer, offset, delayMillis, InFlightWindow.NO_LIMIT, "", nowMillis);
-  }
-
-  /**
-   * Handles REQ with a failure reason, which is recorded in the dead letter.
+   * deferred. A failure reason is recorded in the dead letter.
    *
    * @param attemptsMax dead-letters the message after this many failed deliveries, even if the
    *     channel's limit is higher
+   * @return false if the message is not in flight to this consumer, or too many are deferred
    */
   public boolean requeue(
       long consumer, long offset, long delayMillis, int attemptsMax, String why, long nowMillis) {
@@ -746,7 +708,8 @@ public final class ChannelLedger {
    */
   public void postpone(long offset) {
     deadLetters.forgetReason(offset);
-    window.markPostponed(offset);
+    int slot = messages.find(offset);
+    messages.losses(slot, messages.losses(slot) | Losses.POSTPONED);
   }
 
   /**
@@ -822,7 +785,8 @@ public final class ChannelLedger {
   private void removeBelow(long upTo, Outcome why) {
     recordRemoval(why, 0, upTo);
     order.removeBelow(upTo);
-    window.dropBelow(upTo);
+    window.remove(offset -> offset < upTo);
+    messages.skipTo(upTo);
     parked.removeBelow(upTo);
     newMessages.emptied(upTo);
   }
@@ -837,7 +801,7 @@ public final class ChannelLedger {
     long notForIt = newMessages.skip(foreign.within(messages.end(), upTo));
     long unfinished = seekEffect(Seek.skipTo(upTo)).skipped() - notForIt;
     removeBelow(upTo, Outcome.DROPPED);
-    changes.dropped(unfinished);
+    changes.droppedCount += unfinished;
     return unfinished;
   }
 
@@ -931,10 +895,11 @@ public final class ChannelLedger {
       recordRemoval(Outcome.SKIPPED, 0, seek.offset());
     }
     parked.removeFrom(seek.keptTo());
-    window.removeFrom(seek.keptTo());
+    window.remove(offset -> offset >= seek.keptTo());
+    redeliveries.restarted();
     messages.restartAt(seek.offset());
     order.removeFrom(seek.keptTo());
-    newMessages.restarted();
+    newMessages.cancelled = OffsetRanges.EMPTY;
     changes.restarted(seek);
     if (seek.earlier() == Seek.Earlier.RETRIED) {
       window.retryAll();
@@ -971,7 +936,7 @@ public final class ChannelLedger {
 
   /** Sets the observer for tracing; null removes it. */
   public void observer(MessageObserver observer) {
-    changes.observer(observer);
+    changes.observer = observer;
   }
 
   /** Records that a FIN may have meant giving up, although the message stays finished. */
@@ -1007,12 +972,12 @@ public final class ChannelLedger {
   }
 
   public boolean isPaused() {
-    return window.isPaused();
+    return window.isPaused;
   }
 
   /** Makes {@link #offer} stop early, after at least one message, while this condition is true. */
   public void yieldWhen(BooleanSupplier condition) {
-    dispatcher.yieldWhen(condition);
+    dispatcher.yieldsWhen = condition;
   }
 
   /** Counts the messages that have been read and are not in flight, deferred or finished. */
@@ -1062,7 +1027,7 @@ public final class ChannelLedger {
     return new Counters(
         recoveredCounters.requeued() + window.requeues,
         recoveredCounters.timedOut() + window.timeouts,
-        redeliveries.longestDelayMillis(),
+        redeliveries.longestDelayMillis,
         pacedMillis);
   }
 
@@ -1085,7 +1050,7 @@ public final class ChannelLedger {
 
   /** Number of unfinished messages that the channel has dropped since it was created. */
   public long droppedCount() {
-    return changes.droppedCount();
+    return changes.droppedCount;
   }
 
   /** Number of messages dead-lettered since the channel was created. */

@@ -39,10 +39,10 @@ final class CursorChanges {
   private long begunNumber; // see CursorAdvanced.number
   private long confirmedNumber;
   private boolean isDirty;
-  private boolean isRequired; // whether to flush even if no message has changed
-  private long droppedCount;
+  boolean isRequired; // whether to flush even if no message has changed
+  long droppedCount; // messages that were dropped before a client finished them
   private long flushedDroppedCount;
-  private MessageObserver observer; // null unless tracing is enabled
+  MessageObserver observer; // null unless tracing is enabled
 
   CursorChanges(ChannelLedger ledger, CursorState recovered) {
     this.ledger = ledger;
@@ -59,14 +59,6 @@ final class CursorChanges {
     flushedReadTo = recovered.readTo();
     droppedCount = recovered.retired().dropped();
     flushedDroppedCount = droppedCount;
-  }
-
-  void observer(MessageObserver newObserver) {
-    observer = newObserver;
-  }
-
-  boolean isObserved() {
-    return observer != null;
   }
 
   /** Records that a message was finished. This can invalidate earlier results of messages.find. */
@@ -90,16 +82,12 @@ final class CursorChanges {
 
   void expired(long from, long to) {
     expired.add(from, to);
-    observe(MessageEvent.EXPIRED, from, to);
+    observe(MessageEvent.EXPIRED, from, to, MessageObserver.NO_CONSUMER, 0);
   }
 
   /** Records that these messages were skipped because they are addressed to another channel. */
   void skipped(long from, long to) {
     skipped.add(from, to);
-  }
-
-  private void observe(MessageEvent what, long from, long to) {
-    observe(what, from, to, MessageObserver.NO_CONSUMER, 0);
   }
 
   void observe(MessageEvent what, long from, long to, long consumer, int attempts) {
@@ -113,19 +101,6 @@ final class CursorChanges {
   void changed(long offset) {
     changed.add(offset);
     isDirty = true;
-  }
-
-  void requireFlush() {
-    isRequired = true;
-  }
-
-  /** Records that messages were dropped before a client finished them. */
-  void dropped(long count) {
-    droppedCount += count;
-  }
-
-  long droppedCount() {
-    return droppedCount;
   }
 
   boolean isPresent() {

@@ -28,10 +28,6 @@ public final class DedupWindow {
   private long movedTo;
 
   /** {@code mayExpire} prevents keys from expiring after a recent clock jump. */
-  public DedupWindow(long windowMillis, int automaticMax, LongPredicate mayExpire) {
-    this(() -> windowMillis, () -> automaticMax, mayExpire, 0x9E3779B97F4A7C15L);
-  }
-
   public DedupWindow(
       LongSupplier windowMillis,
       IntSupplier automaticMax,

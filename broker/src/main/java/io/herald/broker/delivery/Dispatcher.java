@@ -36,7 +36,7 @@ final class Dispatcher {
   private int sampleRateMax;
   private ChannelLedger.Filters filters = ChannelLedger.Filters.NONE;
   private boolean finishesUnwanted;
-  private BooleanSupplier mustYield = () -> false;
+  BooleanSupplier yieldsWhen = () -> false;
 
   Dispatcher(long sampleSeed) {
     this.sampleSeed = sampleSeed;
@@ -163,12 +163,8 @@ final class Dispatcher {
     return filters != ChannelLedger.Filters.NONE;
   }
 
-  void yieldWhen(BooleanSupplier condition) {
-    mustYield = condition;
-  }
-
   boolean mustYield() {
-    return mustYield.getAsBoolean();
+    return yieldsWhen.getAsBoolean();
   }
 
   /** Whether any consumer accepts only some messages. */

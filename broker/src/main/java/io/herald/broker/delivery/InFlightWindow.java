@@ -41,8 +41,8 @@ final class InFlightWindow {
   Policy policy = Policy.NONE;
   private long deadlineBound = Long.MAX_VALUE; // lower bound of all deadlines
   private long lastScanMillis;
-  private boolean paused;
-  private int allowance = Integer.MAX_VALUE; // remaining deliveries; set by allow()
+  boolean isPaused;
+  int allowance = Integer.MAX_VALUE; // remaining deliveries
   long timeouts; // this counter and the next two are totals since startup
   long requeues;
   long finishes;
@@ -64,18 +64,6 @@ final class InFlightWindow {
     return messages.count(IN_FLIGHT);
   }
 
-  boolean isPaused() {
-    return paused;
-  }
-
-  void pause(boolean nowPaused) {
-    paused = nowPaused;
-  }
-
-  void allow(int deliveries) {
-    allowance = deliveries;
-  }
-
   /** Whether delivery is currently blocked, regardless of consumer capacity. */
   boolean isClosed() {
     return allowed() <= 0;
@@ -83,7 +71,7 @@ final class InFlightWindow {
 
   /** How many messages may be delivered now, regardless of consumer capacity. */
   int allowed() {
-    return paused ? 0 : Math.min(allowance, room());
+    return isPaused ? 0 : Math.min(allowance, room());
   }
 
   /** How many more messages the channel's max-in-flight allows. */
@@ -95,7 +83,7 @@ final class InFlightWindow {
   int capacity() {
     int fetching = messages.count(FETCHING) - redeliveries.unreadable.size();
     long free = Math.min(dispatcher.spare(), Math.min(allowance, room())) - fetching;
-    return paused ? 0 : (int) Math.max(0, Math.min(free, Integer.MAX_VALUE));
+    return isPaused ? 0 : (int) Math.max(0, Math.min(free, Integer.MAX_VALUE));
   }
 
   private void use(int deliveries) {
@@ -117,7 +105,7 @@ final class InFlightWindow {
   int addAgain(ConsumerShare consumer, long offset, int slot, long now) {
     int attempts = Math.min(ChannelLedger.ATTEMPTS_MAX, messages.attempts(slot) + 1);
     put(consumer, offset, attempts, now, now + consumer.msgTimeoutMillis);
-    if (consumer.mayGiveUp && deadLetters.attemptsMax() > 0) {
+    if (consumer.mayGiveUp && deadLetters.attemptsMax > 0) {
       messages.losses(slot, messages.losses(slot) | Losses.CAPPED);
     }
     use(1);
@@ -170,7 +158,7 @@ final class InFlightWindow {
     if (recipient == null) {
       return false;
     }
-    if (changes.isObserved()) {
+    if (changes.observer != null) {
       observe(MessageEvent.FINISHED, offset, consumer, messages.attempts(slot));
     }
     MessageSlots slots = messages.slots(slot);
@@ -222,12 +210,6 @@ final class InFlightWindow {
     return messages.state(slot) == IN_FLIGHT && order.isOrdered(offset)
         ? Math.min(delayMillis, ORDERED_BACKOFF.exactDelay(messages.failures(slot)).toMillis())
         : delayMillis;
-  }
-
-  /** Makes the current delivery of an in-flight message end without a failure, unless finished. */
-  void markPostponed(long offset) {
-    int slot = messages.find(offset);
-    messages.losses(slot, messages.losses(slot) | Losses.POSTPONED);
   }
 
   boolean requeue(long consumer, long offset, long delayMillis, int attemptsMax, long now) {
@@ -322,17 +304,6 @@ final class InFlightWindow {
             lose(offset, slots, i, reason, blame, now);
           }
         });
-  }
-
-  void dropBelow(long upTo) {
-    remove(offset -> offset < upTo);
-    messages.skipTo(upTo);
-  }
-
-  /** Removes the messages at or after an offset, in any state, because they will be read again. */
-  void removeFrom(long from) {
-    remove(offset -> offset >= from);
-    redeliveries.restarted();
   }
 
   /** Requeues every unfinished message that has been delivered, and resets its attempt count. */

@@ -40,10 +40,10 @@ import java.util.stream.LongStream;
  * delivers neither them nor unread messages until then. An unreadable message could have any key,
  * so all later messages with a key wait until it can be read.
  *
- * <p>In any channel, the {@linkplain ChannelLedger#withholdTo withheld} messages wait in the same
- * way, so that a large backlog of them takes little memory. Each holds its key, if it has one. Once
- * they can delay others, all younger messages are <em>spared</em>: they are not withheld, and do
- * not expire until a whole TTL after the withholding has ended.
+ * <p>In any channel, the {@linkplain #withholdTo withheld} messages wait in the same way, so that a
+ * large backlog of them takes little memory. Each holds its key, if it has one. Once they can delay
+ * others, all younger messages are <em>spared</em>: they are not withheld, and do not expire until
+ * a whole TTL after the withholding has ended.
  */
 public final class KeyOrder {
   /** The hash of a message that has no key and is therefore unordered. */
@@ -92,7 +92,7 @@ public final class KeyOrder {
   private long recoveredTo; // the read position at recovery
   private long withholdsTo; // in epoch milliseconds; 0 = no message is to be withheld
   private long withheldTo; // the value above when a message was last withheld; 0 if none is
-  private long sparedAfter = Long.MAX_VALUE; // messages whose TTL began later are spared
+  long sparedAfter = Long.MAX_VALUE; // messages whose TTL began later are spared
   private long sparedUntil; // Long.MAX_VALUE until the withholding ends
 
   /** Hashes of the ordering keys released since recovery; null once all keys have been reread. */
@@ -239,7 +239,7 @@ public final class KeyOrder {
       return false;
     }
     return (hasMemory && pressure == MemoryPressure.NONE)
-        || waiting.size() + redeliveries.untriedDeferred()
+        || waiting.size() + redeliveries.untriedDeferred
             < Math.min(WAITING_MIN, pressure.activeMax);
   }
 
@@ -277,7 +277,15 @@ public final class KeyOrder {
 
   // ---- withheld messages
 
-  boolean withholdTo(long bornMillis, long misdatedFromMillis, long nowMillis) {
+  /**
+   * Withholds the messages whose TTL began at or before this time, because they seem expired by a
+   * clock that may be wrong; 0 = none. They stay unfinished while others pass them. They are
+   * delivered after all if a later call neither covers them nor finds them expired.
+   *
+   * @param misdatedFromMillis messages from this time on are younger than they seem
+   * @return whether a withholding that may have delayed other messages has just ended
+   */
+  public boolean withholdTo(long bornMillis, long misdatedFromMillis, long nowMillis) {
     boolean hasEnded = sparedUntil == Long.MAX_VALUE && bornMillis == 0;
     if (hasEnded) {
       sparedUntil = nowMillis + ledger.newMessages.ttlMillis;
@@ -300,10 +308,6 @@ public final class KeyOrder {
   private void spareYounger() {
     sparedAfter = withholdsTo;
     sparedUntil = Long.MAX_VALUE;
-  }
-
-  long sparedAfter() {
-    return sparedAfter;
   }
 
   private void noteWithheld() {

@@ -23,7 +23,9 @@ public final class LedgerView {
   /** The state of the message at this offset. An offset past the log's end counts as unread. */
   public MessageState at(long offset) {
     if (offset >= messages.end()) {
-      return ledger.newMessages.isCancelled(offset) ? MessageState.FINISHED : MessageState.UNREAD;
+      return ledger.cancelledUnread().contains(offset)
+          ? MessageState.FINISHED
+          : MessageState.UNREAD;
     }
     int slot = messages.find(offset);
     Place place = place(messages.state(slot));
@@ -96,9 +98,7 @@ public final class LedgerView {
     int fetchingMax = Math.min(max, messages.count(MessageSlots.FETCHING));
     long[] fetching = messages.first(fetchingMax, MessageSlots.FETCHING);
     long[] requeued = ledger.redeliveries.firstWaiting(max - fetching.length);
-    long[] both = Arrays.copyOf(fetching, fetching.length + requeued.length);
-    System.arraycopy(requeued, 0, both, fetching.length, requeued.length);
-    return both;
+    return LongStream.concat(LongStream.of(fetching), LongStream.of(requeued)).toArray();
   }
 
   /** The first message in the redelivery queues; Long.MAX_VALUE if they are empty. */
@@ -205,7 +205,7 @@ public final class LedgerView {
 
   /** How many new messages had no key while the channel was ordered; redeliveries do not count. */
   public long unkeyedCount() {
-    return ledger.newMessages.unkeyedCount();
+    return ledger.newMessages.unkeyedCount;
   }
 
   /** Up to {@code max} keys: the blocked ones, then those with the most waiting messages. */

@@ -38,7 +38,7 @@ final class NewMessages implements Dispatcher.Allotment {
   private long now;
   private DeliverySink sink;
   private int given;
-  private long unkeyedCount;
+  long unkeyedCount;
   long unwantedCount;
 
   /** Called from the ledger's constructor, after the fields read here have been assigned. */
@@ -55,17 +55,13 @@ final class NewMessages implements Dispatcher.Allotment {
     this.cancelled = recovered.acked().within(recovered.readTo(), Long.MAX_VALUE);
   }
 
-  void ttl(long millis) {
-    ttlMillis = millis;
-  }
-
   /** Whether a message that was published or became due at {@code bornMillis} is past the TTL. */
   boolean isExpired(long bornMillis, long nowMillis) {
     return ttlMillis > 0 && bornMillis <= expiredTo(nowMillis);
   }
 
   private long expiredTo(long nowMillis) {
-    return Math.min(nowMillis - ttlMillis, order.sparedAfter());
+    return Math.min(nowMillis - ttlMillis, order.sparedAfter);
   }
 
   int offer(
@@ -157,10 +153,6 @@ final class NewMessages implements Dispatcher.Allotment {
     if (order.isOn() && hash == KeyOrder.NO_KEY) {
       unkeyedCount++;
     }
-  }
-
-  long unkeyedCount() {
-    return unkeyedCount;
   }
 
   /** Accepts a deferred publish; returns false if there is no room to deliver or queue it now. */
@@ -318,18 +310,10 @@ final class NewMessages implements Dispatcher.Allotment {
     return Math.max(0, max - used);
   }
 
-  boolean isCancelled(long offset) {
-    return cancelled.contains(offset);
-  }
-
   /** Records that all messages below {@code upTo} were dropped. */
   void emptied(long upTo) {
     cancelled = cancelled.within(upTo, Long.MAX_VALUE);
     passCancelled();
-  }
-
-  void restarted() {
-    cancelled = OffsetRanges.EMPTY;
   }
 
   /** The first cancelled offset in this range, or {@code end} if there is none. */

@@ -12,10 +12,6 @@ import io.herald.config.OrderBy;
  *     being dead-lettered
  */
 public record Order(OrderBy by, boolean waitsForFlush, boolean blocksOnFailure) {
-  public static final Order NONE = new Order(OrderBy.NONE, false, false);
-
-  /** The default for the channels of an ordered topic. */
-  public static final Order PARTITION = new Order(OrderBy.PARTITION, false, false);
 
   /**
    * Whether it is useful to read past a message that waits for its key. It is not if the whole

@@ -588,10 +588,6 @@ public final class ParkedMessages {
     }
 
     /** Adds a batch for this channel; it may start before the current position. */
-    public void add(MessageBatch batch) {
-      add(batch, (offset, due) -> {});
-    }
-
     public void add(MessageBatch batch, Visitor visitor) {
       Deferrals deferrals = batch.deferrals();
       long end = Math.min(batch.endOffset(), span.to());

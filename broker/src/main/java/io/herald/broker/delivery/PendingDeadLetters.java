@@ -44,20 +44,12 @@ public final class PendingDeadLetters {
   private final FailureReasons reports = new FailureReasons(); // of in-flight messages
   private final Map<Long, Long> unanswered = new LinkedHashMap<>(); // offset -> consumer ID
   private boolean isFailing;
-  private int attemptsMax; // 0 = no limit
+  int attemptsMax; // 0 = no limit
 
   PendingDeadLetters(UnfinishedMessages messages, CursorChanges changes, LongPredicate blocks) {
     this.blocks = blocks;
     this.messages = messages;
     this.changes = changes;
-  }
-
-  int attemptsMax() {
-    return attemptsMax;
-  }
-
-  void attemptsMax(int max) {
-    attemptsMax = max;
   }
 
   /**

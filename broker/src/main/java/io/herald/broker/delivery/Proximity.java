@@ -13,10 +13,7 @@ public enum Proximity {
   /** Compares a consumer's location with the node's. Empty names mean unknown. */
   public static Proximity of(
       String zone, String region, String consumerZone, String consumerRegion) {
-    if (zone.isEmpty() && region.isEmpty()) {
-      return ZONE;
-    }
-    if (!zone.isEmpty() && zone.equals(consumerZone)) {
+    if (zone.isEmpty() ? region.isEmpty() : zone.equals(consumerZone)) {
       return ZONE;
     }
     return !region.isEmpty() && region.equals(consumerRegion) ? REGION : ELSEWHERE;

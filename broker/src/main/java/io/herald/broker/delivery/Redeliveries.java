@@ -79,9 +79,9 @@ final class Redeliveries {
 
   MemoryPressure pressure = MemoryPressure.NONE;
   private long nowMillis; // the latest known time
-  private int untriedDeferred; // deferred messages that were never delivered
+  int untriedDeferred; // deferred messages that were never delivered
   boolean isClockTrusted;
-  private long longestDelayMillis;
+  long longestDelayMillis;
   private long othersFirst; // deliveries to make before a failed message is retried
   private long readMillis; // publish time of the last batch read from the log
   private boolean isTurnOfNew; // with filters, new messages and redeliveries take turns
@@ -167,10 +167,6 @@ final class Redeliveries {
       }
     }
     deferred.removeIf(offset -> messages.state(messages.find(offset)) != DEFERRED);
-  }
-
-  int untriedDeferred() {
-    return untriedDeferred;
   }
 
   /** Counts the queued messages that were never delivered. */
@@ -338,8 +334,8 @@ final class Redeliveries {
    * redelivered.
    */
   void limitAttempts(int max) {
-    int formerMax = deadLetters.attemptsMax();
-    deadLetters.attemptsMax(max);
+    int formerMax = deadLetters.attemptsMax;
+    deadLetters.attemptsMax = max;
     reconsider();
     for (int left = failed.queue.size(); left > 0; left--) {
       long offset = failed.queue.removeFirst();
@@ -358,10 +354,6 @@ final class Redeliveries {
 
   void noteDelay(long millis) {
     longestDelayMillis = Math.max(longestDelayMillis, millis);
-  }
-
-  long longestDelayMillis() {
-    return longestDelayMillis;
   }
 
   void trustClock(boolean isTrusted, long now, CursorChanges changes) {
@@ -513,11 +505,8 @@ final class Redeliveries {
     return untried.queue.size() > 0 && !dispatcher.waitsForSampler(untried.queue.peek());
   }
 
-  /** The time at which a queue's first message was requeued or became due; else Long.MAX_VALUE. */
+  /** The time at which a non-empty queue's first message was requeued or became due. */
   private long waitingSince(Line line) {
-    if (line.queue.size() == 0) {
-      return Long.MAX_VALUE;
-    }
     int slot = messages.find(line.queue.peek());
     MessageSlots slots = messages.slots(slot);
     int i = UnfinishedMessages.index(slot);

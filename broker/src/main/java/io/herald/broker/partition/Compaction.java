@@ -54,7 +54,9 @@ final class Compaction {
   private final Map<Long, Usage> measured = new HashMap<>(); // by segment number
   private boolean isFailing;
   private boolean isIncomplete;
-  private Run run; // null while idle
+  private Planner planner; // this field and the next two belong to the current run; null while idle
+  private LongConsumer onEnd;
+  private long freedBytes;
 
   Compaction(PartitionLog log, PartitionChannels channels) {
 
@@ -81,7 +83,7 @@ final class Compaction {
   }
 
   boolean isBusy() {
-    return run != null;
+    return planner != null;
   }
 
   /**
@@ -94,7 +96,9 @@ final class Compaction {
       onEnd.accept(0);
       return;
     }
-    run = new Run(planner, onEnd);
+    this.planner = planner;
+    this.onEnd = onEnd;
+    freedBytes = 0;
     if (!measured.isEmpty()) {
       List<Segment> all = log.manifest().segments();
       measured.keySet().retainAll(all.stream().map(Segment::number).collect(Collectors.toSet()));
@@ -104,7 +108,7 @@ final class Compaction {
 
   private void next(Optional<NeededMessages> needed) {
     log.cleaner.blockBelow(0);
-    Optional<Compact> step = run.planner.next(needed.map(this::needs), run.freedBytes);
+    Optional<Compact> step = planner.next(needed.map(this::needs), freedBytes);
     isIncomplete = step.isPresent();
     if (step.isEmpty()) {
       end();
@@ -173,10 +177,9 @@ final class Compaction {
   }
 
   private void end() {
-    Run ended = run;
-    run = null;
+    planner = null;
     log.cleaner.blockBelow(0);
-    ended.onEnd.accept(ended.freedBytes);
+    onEnd.accept(freedBytes);
   }
 
   private void copy(Segment old, NeededMessages needed) {
@@ -286,22 +289,11 @@ final class Compaction {
     Runnable replaced =
         () -> {
           isFailing = false;
-          run.freedBytes += old.bytes() - state.bytes();
+          freedBytes += old.bytes() - state.bytes();
           next(Optional.empty());
         };
     log.cleaner.replace(event, replaced, this::end);
   }
 
   private record ChunkRead(SegmentState state) {}
-
-  private static final class Run {
-    private final Planner planner;
-    private final LongConsumer onEnd;
-    private long freedBytes;
-
-    Run(Planner planner, LongConsumer onEnd) {
-      this.planner = planner;
-      this.onEnd = onEnd;
-    }
-  }
 }

@@ -5,7 +5,6 @@ import io.herald.broker.keeper.EventKeeper.KeptState;
 import io.herald.broker.keeper.StoreErrorLog;
 import io.herald.cluster.leadership.LeadershipLostException;
 import io.herald.cluster.runtime.NodeClock;
-import io.herald.persistence.journal.EventWriter;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
 import io.herald.persistence.partition.Segment;
@@ -15,7 +14,6 @@ import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
-import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -192,12 +190,11 @@ final class LogCleaner {
   private void persistRemoval(ManifestEvent event, Runnable onPersisted, Runnable onFailed) {
     heldRemovals.add(() -> manifest.persist(List.of(event), onPersisted, onFailed));
     if (heldRemovals.size() == 1) {
-      Optional<CompletableFuture<?>> hold =
-          log.shared.eventWriter().map(EventWriter::afterBackupHolds);
-      if (hold.isEmpty() || hold.get().isDone()) {
+      CompletableFuture<?> hold = log.writer == null ? null : log.writer.afterBackupHolds();
+      if (hold == null || hold.isDone()) {
         persistHeldRemovals();
       } else {
-        log.when(hold.get(), (ended, never) -> persistHeldRemovals());
+        log.when(hold, (ended, never) -> persistHeldRemovals());
       }
     }
   }

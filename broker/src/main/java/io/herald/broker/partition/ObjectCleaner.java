@@ -102,11 +102,7 @@ final class ObjectCleaner {
     // Sync the manifest first. With --durability=process, a power loss could otherwise
     // bring back a segment whose object has been deleted.
     log.when(
-        log.shared
-            .eventWriter()
-            .orElseThrow()
-            .sync()
-            .thenCompose(synced -> archive.delete(log.id, batch)),
+        log.writer.sync().thenCompose(synced -> archive.delete(log.id, batch)),
         (done, failure) -> {
           isDeleting = false;
           if (failure != null) {

@@ -5,7 +5,6 @@ import akka.actor.Cancellable;
 import akka.actor.typed.ActorRef;
 import akka.actor.typed.DispatcherSelector;
 import akka.actor.typed.javadsl.ActorContext;
-import akka.stream.Materializer;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.capacity.DiskReserve;
 import io.herald.broker.history.HistoryReader;
@@ -197,16 +196,11 @@ final class PartitionLog implements PartitionHost.Log {
             DispatcherSelector.sameAsParent());
     this.manifest = new KeptState<>(keeper, leaderEpoch);
     this.sealing = sealing;
-    this.reader = newReader();
+    this.reader = shared.reader(context.getSystem(), id.topic());
 
     this.cleaner = new LogCleaner(this);
     this.tiering = new Tiering(this);
     configure(TopicSettings.DEFAULTS);
-  }
-
-  private HistoryReader newReader() {
-    var materializer = Materializer.matFromSystem(context.getSystem());
-    return new HistoryReader(shared.history(), shared.archive(), materializer, id.topic());
   }
 
   private static int keyCount(ManifestEvent event) {
@@ -422,7 +416,7 @@ final class PartitionLog implements PartitionHost.Log {
     segmentState = recovered;
     audiences = manifest.state().audiences().and(recovered.audiences()).and(imported);
     if (!isResuming) {
-      snapshots.latestIs(0);
+      snapshots.sequenceNr = 0;
     }
     isResuming = false;
     Segment open = manifest.state().openSegment();
@@ -741,14 +735,14 @@ final class PartitionLog implements PartitionHost.Log {
    */
   IdlePartition.Writes writes() {
     return new IdlePartition.Writes(
-        snapshots.sequenceNr(),
+        snapshots.sequenceNr,
         isOpenSegmentOurs && (writer != null || !snapshots.hasLongReplay(segmentState)));
   }
 
   /** Restores the state of a passivated partition. Call it before the log is recovered. */
   void resume(IdlePartition.Writes before) {
 
-    snapshots.latestIs(before.snapshotSequenceNr());
+    snapshots.sequenceNr = before.snapshotSequenceNr();
     isOpenSegmentOurs = before.isOpenSegmentOurs();
     isResuming = true;
   }
@@ -881,7 +875,7 @@ final class PartitionLog implements PartitionHost.Log {
   }
 
   private CompletableFuture<Done> saveSnapshot() {
-    snapshots.latestIs(lastSequenceNr);
+    snapshots.sequenceNr = lastSequenceNr;
     String segment = segmentId;
     return writer
         .saveSnapshot(segment, lastSequenceNr, segmentState)

@@ -29,9 +29,8 @@ final class PartitionSpace {
   // The sealed segments, as last measured.
   private long sealedBytes;
   private long sealedDiskBytes;
-  private long archivedBytes;
-
-  private long reclaimableBytes;
+  long archivedBytes;
+  long reclaimableBytes; // what deleting finished segments and archived local copies would free
 
   PartitionSpace(PartitionLog log, LongSupplier finishedTo) {
     this.finishedTo = finishedTo;
@@ -54,15 +53,6 @@ final class PartitionSpace {
         && log.manifest().segments().stream()
             .filter(each -> each.bytes() > 0 && !each.isEvicted())
             .anyMatch(each -> compression.isPending(log.id.segmentPersistenceId(each.number())));
-  }
-
-  /** The bytes that deleting finished segments and archived local copies would free. */
-  long reclaimableBytes() {
-    return reclaimableBytes;
-  }
-
-  long archivedBytes() {
-    return archivedBytes;
   }
 
   /** Schedules a new measurement, because segments may have changed. */

@@ -5,7 +5,6 @@ import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.part.PartitionPart;
 import io.herald.broker.part.PartitionPart.Activity;
 import io.herald.broker.stats.TopicStats;
-import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.NodeClock;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -43,7 +42,7 @@ final class Passivation implements PartitionActivity.Running {
   private final SegmentLifecycle lifecycle;
   private final PartitionParts parts;
   private final Partition partition;
-  private final TopicOrPartition key;
+
   private final TopicStats stats;
   private final long startedNanos = NodeClock.monotonicNanos();
   private final AtomicLong usedNanos = new AtomicLong(NEVER);
@@ -63,18 +62,18 @@ final class Passivation implements PartitionActivity.Running {
     this.lifecycle = lifecycle;
     this.parts = parts;
     this.partition = partition;
-    this.key = TopicOrPartition.of(log.id.topic(), log.id.index());
+
     this.stats = log.shared.stats().topic(log.id.topic());
-    stats.partition(key.partition()).idle(false);
+    stats.partition(log.id.index()).idle(false);
     log.shared
         .activity()
-        .take(key)
+        .take(log.key)
         .filter(
             idle ->
                 idle.incarnation() == log.id.incarnation()
                     && idle.epoch() == log.leaderEpoch.epoch())
         .ifPresent(this::resume);
-    log.shared.activity().started(key, this);
+    log.shared.activity().started(log.key, this);
   }
 
   private void resume(IdlePartition idle) {
@@ -192,8 +191,8 @@ final class Passivation implements PartitionActivity.Running {
             log.tiering.objects.sweeps());
     partition.handOff(
         () -> {
-          log.shared.activity().passivated(key, idle);
-          stats.partition(key.partition()).idle(true);
+          log.shared.activity().passivated(log.key, idle);
+          stats.partition(log.id.index()).idle(true);
           log.shared.stats().passivated();
           reply(command, true);
         });
@@ -205,6 +204,6 @@ final class Passivation implements PartitionActivity.Running {
     }
     command
         .replyTo()
-        .tell(new TopicProtocol.PartitionIdle(command.round(), key.partition(), isIdle));
+        .tell(new TopicProtocol.PartitionIdle(command.round(), log.id.index(), isIdle));
   }
 }

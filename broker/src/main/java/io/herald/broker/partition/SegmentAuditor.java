@@ -58,10 +58,7 @@ final class SegmentAuditor {
   /** Makes the store look for files that an operator restored; true if it finds any. */
   CompletableFuture<Boolean> lookForReturnedFiles(Segment segment) {
     String id = log.id.segmentPersistenceId(segment.number());
-    return log.shared
-        .eventWriter()
-        .map(store -> store.reopen(id))
-        .orElseGet(() -> CompletableFuture.completedFuture(false));
+    return log.writer == null ? CompletableFuture.completedFuture(false) : log.writer.reopen(id);
   }
 
   /** Says which messages are missing, and what the operator can do. */
@@ -110,8 +107,7 @@ final class SegmentAuditor {
    * sealed, and with Cassandra a segment cannot be sealed on demand.
    */
   private boolean mayCheckOpen(Segment open) {
-    return log.isOpenSegmentMissing()
-        || (log.shared.eventWriter().isPresent() && open.readableCount() > 0);
+    return log.isOpenSegmentMissing() || (log.writer != null && open.readableCount() > 0);
   }
 
   private final class Audit {

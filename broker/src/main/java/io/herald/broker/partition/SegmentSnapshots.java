@@ -26,16 +26,8 @@ final class SegmentSnapshots {
   private static final NodeRuntime.Local<AtomicLong> NEXT_SNAPSHOT_NANOS =
       new NodeRuntime.Local<>(() -> new AtomicLong(NodeClock.monotonicNanos()));
 
-  private long sequenceNr; // 0 if the open segment has had no snapshot since startup
-
-  /** The last event that the latest snapshot includes. */
-  long sequenceNr() {
-    return sequenceNr;
-  }
-
-  void latestIs(long lastIncluded) {
-    sequenceNr = lastIncluded;
-  }
+  /** The last event in the latest snapshot; 0 if the open segment has had none since startup. */
+  long sequenceNr;
 
   boolean hasLongReplay(SegmentState state) {
     return state.lastSequenceNr() - sequenceNr >= EVENTS_PER_SNAPSHOT;

@@ -156,11 +156,8 @@ final class Tiering {
 
   /** Whether uploads or evictions are making progress, so that disk space can be freed soon. */
   boolean isUploading() {
-    return isRunning && (!evicting.isEmpty() || (!uploading.isEmpty() && !isFailing()));
-  }
-
-  private boolean isFailing() {
-    return retries > 0 || archive.isFailingUploads();
+    boolean isFailing = retries > 0 || archive.isFailingUploads();
+    return isRunning && (!evicting.isEmpty() || (!uploading.isEmpty() && !isFailing));
   }
 
   private void upload(Segment segment) {
@@ -255,7 +252,7 @@ final class Tiering {
     // Sync the manifest first. With --durability=process, a power loss could otherwise
     // preserve the local deletion but lose the record of the upload.
     log.when(
-        log.shared.eventWriter().orElseThrow().sync(),
+        log.writer.sync(),
         (synced, failure) -> {
           for (Segment each : batch) {
             if (failure == null) {
@@ -296,14 +293,11 @@ final class Tiering {
         (purged, failure) -> {
           freed.accept(failure == null ? segment.bytes() : 0);
           if (failure == null && isRunning) {
-            log.persist(List.of(evicted(segment)), done, done);
+            var evicted = new ManifestEvent.SegmentEvicted(segment.number(), segment.baseOffset());
+            log.persist(List.of(evicted), done, done);
           } else {
             done.run();
           }
         });
-  }
-
-  private static ManifestEvent evicted(Segment segment) {
-    return new ManifestEvent.SegmentEvicted(segment.number(), segment.baseOffset());
   }
 }

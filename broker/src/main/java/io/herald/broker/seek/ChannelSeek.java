@@ -32,12 +32,7 @@ import java.util.function.Supplier;
  * start at such a position. A failed call can be retried: some partitions may already have moved,
  * but moving them again changes nothing.
  */
-public final class ChannelSeek {
-  private final Broker broker;
-
-  public ChannelSeek(Broker broker) {
-    this.broker = broker;
-  }
+public record ChannelSeek(Broker broker) {
 
   /**
    * The effect of a seek or a creation.

@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestProbe;
 import akka.actor.typed.ActorRef;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.history.ReadReply;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
@@ -170,7 +171,15 @@ class BatchSourceTest {
         Channel.create(
             world.shared,
             new ChannelSpec(
-                world.id, new ChannelName("billing"), 0, 0, true, true, false, Restores.NONE),
+                world.id,
+                new ChannelName("billing"),
+                0,
+                0,
+                true,
+                true,
+                false,
+                Restores.NONE,
+                new CanceledKeys()),
             new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
             new AtomicLong(),
             SoleLeader.INSTANCE,

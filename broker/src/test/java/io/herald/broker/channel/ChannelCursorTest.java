@@ -16,6 +16,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Ledgers;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Proximity;
 import io.herald.broker.delivery.Seek;
@@ -110,7 +111,7 @@ class ChannelCursorTest {
       if (command instanceof ChannelCursor.Answered answered) {
         CursorState state = cursor.answered(answered);
         if (state != null) {
-          ledger = new ChannelLedger(LIMITS, state, new SplittableRandom(1));
+          ledger = Ledgers.of(LIMITS, state, new SplittableRandom(1));
           opened.ref().tell(state);
         }
       } else if (command == ChannelCursor.FlushTick.INSTANCE) {
@@ -137,7 +138,7 @@ class ChannelCursorTest {
 
     private static void finishUnread(ChannelLedger ledger, long to) {
       long from = ledger.readOffset();
-      ledger.addConsumer(2, 60_000, 0, Proximity.ZONE);
+      ledger.addConsumer(2, 60_000, 0, Proximity.ZONE, null);
       ledger.ready(2, (int) (to - from));
       ledger.offer(from, (int) (to - from), Deferrals.NONE, 1, 1, (consumer, first, count) -> {});
       // Consumer 1, which some tests add, may have got a part of them.
@@ -185,12 +186,12 @@ class ChannelCursorTest {
     first.actor.tell(
         new Run(
             life -> {
-              life.ledger.addConsumer(1, 60_000, 0, Proximity.ZONE);
+              life.ledger.addConsumer(1, 60_000, 0, Proximity.ZONE, null);
               life.ledger.ready(1, 3);
               long now = System.currentTimeMillis();
               life.ledger.offer(0, 3, Deferrals.NONE, now, now, (consumer, offset, count) -> {});
               life.ledger.finish(1, 1);
-              life.ledger.requeue(1, 2, 50_000, now);
+              Ledgers.requeue(life.ledger, 1, 2, 50_000, now);
             }));
 
     first.finishTo(12);
@@ -216,7 +217,7 @@ class ChannelCursorTest {
     life.actor.tell(
         new Run(
             own -> {
-              own.ledger.addConsumer(1, 60_000, 0, Proximity.ZONE);
+              own.ledger.addConsumer(1, 60_000, 0, Proximity.ZONE, null);
               own.ledger.ready(1, count);
               own.ledger.offer(0, count, Deferrals.NONE, 1, 1, (consumer, offset, length) -> {});
               for (int offset = 1; offset < count; offset += 2) {

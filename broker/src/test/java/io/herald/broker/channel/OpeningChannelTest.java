@@ -9,6 +9,7 @@ import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.ConnectionMessage.ChannelMoved;
 import io.herald.broker.api.ConnectionMessage.Disconnect;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
@@ -54,7 +55,8 @@ class OpeningChannelTest {
         world.kit.spawn(
             Channel.create(
                 world.shared,
-                new ChannelSpec(world.id, NAME, 0, 0, true, false, false, Restores.NONE),
+                new ChannelSpec(
+                    world.id, NAME, 0, 0, true, false, false, Restores.NONE, new CanceledKeys()),
                 new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,

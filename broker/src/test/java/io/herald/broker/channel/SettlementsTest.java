@@ -11,6 +11,7 @@ import io.herald.broker.api.DeliveryMemory;
 import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Ledgers;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.Outcomes;
 import io.herald.broker.delivery.Proximity;
@@ -39,8 +40,7 @@ class SettlementsTest {
   private static final long NOW = 1_000_000;
 
   private final ChannelLedger ledger =
-      new ChannelLedger(
-          new Limits(3, 900_000, 3_600_000), CursorState.startingAt(0), new Random(1));
+      Ledgers.of(new Limits(3, 900_000, 3_600_000), CursorState.startingAt(0), new Random(1));
   private final Outboxes outboxes =
       new Outboxes(0, ledger, new DeliveryMemory(new TopicName("orders")));
   private final List<String> events = new ArrayList<>();
@@ -240,7 +240,7 @@ class SettlementsTest {
   private void deliverOne(String userAgent, boolean isDeadLetterDenied) {
     var identity = new ClientIdentity("h", "h", userAgent, 0, "", "");
     var stats = new ClientStats("h:1", identity, Instant.EPOCH);
-    ledger.addConsumer(ID, 1000, 0, Proximity.ZONE);
+    ledger.addConsumer(ID, 1000, 0, Proximity.ZONE, null);
     outboxes.add(
         new Subscriber(
             ID,

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.api.FramedMessages;
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Ledgers;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.ParkedMessages;
 import io.herald.broker.delivery.ParkedMessages.Scan;
@@ -45,7 +46,7 @@ class SpanCopiesTest {
   private final long[] dues = random.longs(COUNT, START + 1, START + SPREAD).toArray();
   private final MessageBatch log = log();
   private final ChannelLedger ledger =
-      new ChannelLedger(
+      Ledgers.of(
           new Limits(1, 1000, 1000, new Limits.Parking(1, 200, COUNT / SPANS)),
           CursorState.startingAt(0),
           random);
@@ -69,7 +70,7 @@ class SpanCopiesTest {
   void eachMessageIsDeliveredOnceAndOnTime(long shareBytes, int scansPerSpanMax) {
     System.out.println("seed " + seed);
     cache = new MessageCopies(new HeapBudget("copies", 1 << 20));
-    ledger.addConsumer(1, 1000, 0, Proximity.ZONE);
+    ledger.addConsumer(1, 1000, 0, Proximity.ZONE, null);
     ledger.ready(1, COUNT);
     ledger.offer(0, COUNT, log.deferrals(), START, START, (consumer, first, count) -> {});
     CursorState cursor = CursorState.startingAt(0);

@@ -18,6 +18,7 @@ import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
 import io.herald.broker.api.ChannelProtocol;
 import io.herald.broker.api.PartitionProtocol;
+import io.herald.broker.delivery.CanceledKeys;
 import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.partition.PartitionWorld.Limits;
 import io.herald.broker.partition.TestConsumer;
@@ -165,7 +166,8 @@ class TimelineRecorderTest {
         kit.spawn(
             Channel.create(
                 world.shared,
-                new ChannelSpec(world.id, NAME, 0, 0, true, false, false, Restores.NONE),
+                new ChannelSpec(
+                    world.id, NAME, 0, 0, true, false, false, Restores.NONE, new CanceledKeys()),
                 new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,

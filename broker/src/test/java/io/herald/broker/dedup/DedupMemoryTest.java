@@ -21,7 +21,8 @@ class DedupMemoryTest {
   private final HeapBudget chosen = new HeapBudget("keys", (long) KEYS * DedupTable.KEY_BYTES);
 
   private final class Partition {
-    final DedupWindow window = new DedupWindow(1000, KEYS, age -> true);
+    final DedupWindow window =
+        new DedupWindow(() -> 1000, () -> KEYS, age -> true, 0x9E3779B97F4A7C15L);
     final DedupMemory memory;
     long tail;
 

@@ -154,7 +154,7 @@ class BlameTest extends LedgerFixture {
     offer(1);
     for (int round = 0; round < 10; round++) {
       ledger.postpone(0);
-      ledger.requeue(1, 0, 200, now);
+      Ledgers.requeue(ledger, 1, 0, 200, now);
       assertThat(ledger.view().at(0).untilMillis()).isEqualTo(now + 200);
       now += 200;
       redeliverAll(now);
@@ -164,7 +164,7 @@ class BlameTest extends LedgerFixture {
     consumer(2, 1);
     redeliverAll(now);
     assertThat(delivered).endsWith("1:0 x2", "2:0 x2");
-    ledger.requeue(2, 0, 200, now);
+    Ledgers.requeue(ledger, 2, 0, 200, now);
     assertThat(dead()).containsExactly(0);
   }
 }

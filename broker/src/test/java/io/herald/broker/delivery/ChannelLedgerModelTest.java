@@ -112,7 +112,7 @@ class ChannelLedgerModelTest {
   }
 
   private void open() {
-    ledger = new ChannelLedger(limits, cursor.state(), random, Order.NONE, model.policy);
+    ledger = new ChannelLedger(limits, cursor.state(), random, Ledgers.UNORDERED, model.policy);
     model.chosenDue = offset -> ledger.view().at(offset).untilMillis();
     model.chosenFailures = offset -> ledger.view().failures(offset);
     model.chosenGroup =
@@ -233,7 +233,9 @@ class ChannelLedgerModelTest {
       while (!scan.isComplete()) {
         long base = Math.max(0, scan.position() - random.nextInt(5));
         int count = (int) Math.min(6 + random.nextInt(100), model.tail() - base);
-        scan.add(new MessageBatch(base, count, new byte[0], 0, 0, model.deferrals(base, count)));
+        scan.add(
+            new MessageBatch(base, count, new byte[0], 0, 0, model.deferrals(base, count)),
+            (found, dueAt) -> {});
       }
       assertThat(ledger.parked().load(scan)).as("missing messages").isZero();
       model.loaded(ledger.view());
@@ -282,7 +284,7 @@ class ChannelLedgerModelTest {
     } else if (dice < 5 && model.isInFlight(consumer, offset) && !model.isFullOfDeferred()) {
       long delay = random.nextBoolean() ? 0 : random.nextLong(5_000);
       ledger.postpone(offset);
-      assertThat(ledger.requeue(consumer, offset, delay, model.now)).isTrue();
+      assertThat(Ledgers.requeue(ledger, consumer, offset, delay, model.now)).isTrue();
       model.postpone(offset, delay);
     } else if (dice < 70) {
       boolean isFinished = model.finish(consumer, offset);
@@ -548,7 +550,7 @@ class ChannelLedgerModelTest {
     Consumer consumer = new Consumer(++consumersSeen, 1000 + random.nextInt(15_000), rate);
     consumer.readyCount = readyCount;
     model.consumers.put(consumer.id, consumer);
-    ledger.addConsumer(consumer.id, consumer.msgTimeout, rate, Proximity.ZONE);
+    ledger.addConsumer(consumer.id, consumer.msgTimeout, rate, Proximity.ZONE, null);
     ledger.ready(consumer.id, readyCount);
     if (random.nextBoolean()) {
       consumer.mayGiveUp = true;

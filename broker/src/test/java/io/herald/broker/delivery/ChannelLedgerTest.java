@@ -30,7 +30,7 @@ class ChannelLedgerTest extends LedgerFixture {
     offer(1);
     consumer(2, 1);
     assertThat(ledger.finish(2, 0)).isFalse();
-    assertThat(ledger.requeue(2, 0, 0, NOW)).isFalse();
+    assertThat(Ledgers.requeue(ledger, 2, 0, 0, NOW)).isFalse();
     assertThat(ledger.touch(2, 0, NOW)).isFalse();
     assertThat(ledger.finish(1, 0)).isTrue();
   }
@@ -88,7 +88,7 @@ class ChannelLedgerTest extends LedgerFixture {
   void aPausedChannelDeliversNothingButAcceptsSettlements() {
     consumer(1, 10);
     offer(2);
-    ledger.requeue(1, 1, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 0, NOW);
     ledger.pause(true);
     assertThat(ledger.capacity()).isZero();
     assertThat(offer(5)).isZero();
@@ -141,7 +141,7 @@ class ChannelLedgerTest extends LedgerFixture {
   @Test
   void aConsumerCannotBeAddedTwice() {
     consumer(1, 10);
-    assertThatThrownBy(() -> ledger.addConsumer(1, TIMEOUT, 0, Proximity.ZONE))
+    assertThatThrownBy(() -> ledger.addConsumer(1, TIMEOUT, 0, Proximity.ZONE, null))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
@@ -161,9 +161,9 @@ class ChannelLedgerTest extends LedgerFixture {
   void emptyingDropsMessagesInEveryState() {
     consumer(1, 4);
     offer(4);
-    ledger.requeue(1, 0, 0, NOW);
-    ledger.requeue(1, 1, 1000, NOW);
-    ledger.requeue(1, 2, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 1000, NOW);
+    Ledgers.requeue(ledger, 1, 2, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     ledger.empty(100);
     assertThat(ledger.finish(1, 3)).isFalse();
@@ -179,8 +179,8 @@ class ChannelLedgerTest extends LedgerFixture {
   void depthExcludesInFlightAndDeferredMessages() {
     consumer(1, 4);
     offer(4);
-    ledger.requeue(1, 0, 0, NOW);
-    ledger.requeue(1, 1, 1000, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 1000, NOW);
     assertThat(depth(10)).isEqualTo(7);
   }
 }

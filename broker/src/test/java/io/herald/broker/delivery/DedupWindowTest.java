@@ -17,7 +17,8 @@ class DedupWindowTest {
   @Test
   void chosenKeysLastForTheWindowWhileTheTableGrowsAndShrinks() {
     var random = new SplittableRandom(1);
-    var window = new DedupWindow(WINDOW_MILLIS, AUTOMATIC_MAX, age -> true);
+    var window =
+        new DedupWindow(() -> WINDOW_MILLIS, () -> AUTOMATIC_MAX, age -> true, 0x9E3779B97F4A7C15L);
     List<Added> all = new ArrayList<>();
     long now = 1_800_000_000_000L;
     int automatic = 0;
@@ -41,7 +42,8 @@ class DedupWindowTest {
 
   @Test
   void theKeysOfLostMessagesAreForgotten() {
-    var window = new DedupWindow(WINDOW_MILLIS, AUTOMATIC_MAX, age -> true);
+    var window =
+        new DedupWindow(() -> WINDOW_MILLIS, () -> AUTOMATIC_MAX, age -> true, 0x9E3779B97F4A7C15L);
     for (int n = 0; n < 200; n++) {
       window.add(DedupKey.of("k" + n), n, 0);
     }

@@ -100,7 +100,7 @@ class FailingMessagesTest {
 
   private void run(long seed) {
     random = new Random(seed * 0x9E3779B97F4A7C15L);
-    ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), random);
+    ledger = Ledgers.of(LIMITS, CursorState.startingAt(0), random);
     clients = IntStream.rangeClosed(0, random.nextInt(4)).mapToObj(this::client).toList();
     inFlightMax = clients.stream().mapToInt(client -> client.maxInFlight).sum();
     now = START;
@@ -123,7 +123,7 @@ class FailingMessagesTest {
   }
 
   private Client client(int id) {
-    ledger.addConsumer(id, TIMEOUT, 0, Proximity.ZONE);
+    ledger.addConsumer(id, TIMEOUT, 0, Proximity.ZONE, null);
     return new Client(id, random);
   }
 
@@ -184,7 +184,7 @@ class FailingMessagesTest {
       left -= isFinished && failures[(int) offset] == 0 ? 1 : 0;
     } else if (client.requeueDelay >= 0) {
       long delay = client.requeueDelay * attempts[(int) offset];
-      assertThat(ledger.requeue(client.id, offset, delay, now)).isTrue();
+      assertThat(Ledgers.requeue(ledger, client.id, offset, delay, now)).isTrue();
     }
     client.answered(hasSucceeded, now);
   }

@@ -33,9 +33,9 @@ class FairnessTest {
   void noConsumerGetsMuchMoreThanItsShare(int batch, int readyCount, int consumers) {
     long[] got = new long[consumers];
     ChannelLedger ledger =
-        new ChannelLedger(new Limits(0, 1000, 1000), CursorState.startingAt(0), new Random(3));
+        Ledgers.of(new Limits(0, 1000, 1000), CursorState.startingAt(0), new Random(3));
     for (int id = 0; id < consumers; id++) {
-      ledger.addConsumer(id, 1000, 0, Proximity.ZONE);
+      ledger.addConsumer(id, 1000, 0, Proximity.ZONE, null);
       ledger.ready(id, readyCount);
     }
     long[] recipient = new long[MESSAGES + batch];

@@ -120,7 +120,7 @@ final class KeyedChannel {
   }
 
   private void subscribe(long consumer) {
-    ledger.addConsumer(consumer, 5000, isSelective && consumer == 1 ? 50 : 0, Proximity.ZONE);
+    ledger.addConsumer(consumer, 5000, isSelective && consumer == 1 ? 50 : 0, Proximity.ZONE, null);
     ledger.filter(consumer, isSelective ? (int) Math.min(consumer, 2) : 0);
     ledger.ready(consumer, random.nextInt(30));
   }
@@ -423,7 +423,8 @@ final class KeyedChannel {
     } else if (scan != null) {
       int count = (int) (log.size() - scan.from());
       Deferrals deferrals = deferrals(scan.from(), log.size());
-      scan.add(new MessageBatch(scan.from(), count, new byte[0], 0, 0, deferrals));
+      scan.add(
+          new MessageBatch(scan.from(), count, new byte[0], 0, 0, deferrals), (found, dueAt) -> {});
       assertThat(ledger.parked().load(scan)).as("missing messages").isZero();
     }
   }

@@ -27,13 +27,13 @@ class LedgerCountsTest extends LedgerFixture {
     consumer(7, 3);
     offer(4); // 0 to 2 go to the consumer
     ledger.finish(7, 0);
-    ledger.requeue(7, 1, 0, NOW + 5);
+    Ledgers.requeue(ledger, 7, 1, 0, NOW + 5);
     assertThat(ledger.view().at(0).place()).isEqualTo(Place.FINISHED);
     assertThat(ledger.view().at(1)).isEqualTo(new MessageState(Place.WAITING, 1, 0, 0, 0));
     assertThat(ledger.view().at(2))
         .isEqualTo(new MessageState(Place.IN_FLIGHT, 1, 7, NOW, NOW + TIMEOUT));
     assertThat(ledger.view().at(3).place()).isEqualTo(Place.UNREAD);
-    ledger.requeue(7, 2, 1000, NOW + 10);
+    Ledgers.requeue(ledger, 7, 2, 1000, NOW + 10);
     assertThat(ledger.view().at(2))
         .isEqualTo(new MessageState(Place.DEFERRED, 1, 0, 0, NOW + 1010));
     ledger.takeRedeliveries(1, false, NOW + 20);
@@ -47,7 +47,7 @@ class LedgerCountsTest extends LedgerFixture {
     consumer(7, 3);
     offer(9);
     ledger.finish(7, 1);
-    ledger.requeue(7, 2, 0, NOW);
+    Ledgers.requeue(ledger, 7, 2, 0, NOW);
     LedgerCounts counts = ledger.view().counts();
     assertThat(counts.differences()).isEmpty();
     assertThat(counts.inFlight() + counts.waiting() + counts.deferred() + counts.finishedFrom(0))

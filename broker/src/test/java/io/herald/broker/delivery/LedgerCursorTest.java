@@ -54,7 +54,7 @@ class LedgerCursorTest extends LedgerFixture {
     int count = CursorChanges.CHANGED_MAX + 10;
     var never = new Limits.Parking(count, count, count);
     ledger =
-        new ChannelLedger(
+        Ledgers.of(
             new Limits(count, 900_000, 3_600_000, never), CursorState.startingAt(0), new Random(1));
     long[] offsets = LongStream.range(0, count).toArray();
     long[] dues = LongStream.range(NOW + 1, NOW + 1 + count).toArray();
@@ -73,15 +73,14 @@ class LedgerCursorTest extends LedgerFixture {
   @Test
   void aLateFlushLosesNoParkedMessage() {
     Limits limits = new Limits(3, 900_000, 3_600_000, new Limits.Parking(1, 10, 100));
-    ledger = new ChannelLedger(limits, CursorState.startingAt(0), new Random(1));
+    ledger = Ledgers.of(limits, CursorState.startingAt(0), new Random(1));
     long[] offsets = LongStream.range(0, 20).toArray();
     Deferrals all = new Deferrals(offsets, LongStream.of(offsets).map(n -> NOW + 9).toArray());
     ledger.offer(0, 10, all, NOW, NOW, sink);
     CursorAdvanced late = ledger.delta();
     ledger.deltaFailed();
     ledger.offer(10, 10, all, NOW, NOW, sink);
-    ledger =
-        new ChannelLedger(limits, flushed(CursorState.startingAt(0)).apply(late), new Random(1));
+    ledger = Ledgers.of(limits, flushed(CursorState.startingAt(0)).apply(late), new Random(1));
     assertThat(ledger.deferredCount()).isEqualTo(1);
     assertThat(LongStream.range(1, 20)).allMatch(at -> ledger.parked().contains(at, NOW + 9));
   }
@@ -91,7 +90,7 @@ class LedgerCursorTest extends LedgerFixture {
     consumer(1, 10);
     offer(10);
     ledger.finish(1, 4);
-    ledger.requeue(1, 3, 500, NOW);
+    Ledgers.requeue(ledger, 1, 3, 500, NOW);
     ledger.delta();
     ledger.finish(1, 5);
     ledger.deltaFailed();
@@ -106,7 +105,7 @@ class LedgerCursorTest extends LedgerFixture {
     consumer(1, 10);
     offer(6, 5, NOW + 700);
     ledger.finish(1, 1);
-    ledger.requeue(1, 2, 300, NOW);
+    Ledgers.requeue(ledger, 1, 2, 300, NOW);
     CursorState cursor = flushed(CursorState.startingAt(0));
     ledger.finish(1, 0); // never flushed, so it is redelivered
     ledger = ledgerFrom(cursor);
@@ -125,7 +124,7 @@ class LedgerCursorTest extends LedgerFixture {
     consumer(1, 1);
     offer(1);
     for (int i = 0; i < 4; i++) {
-      ledger.requeue(1, 0, 0, NOW);
+      Ledgers.requeue(ledger, 1, 0, 0, NOW);
       redeliverAll(NOW);
     }
     ledger = ledgerFrom(flushed(CursorState.startingAt(0)));

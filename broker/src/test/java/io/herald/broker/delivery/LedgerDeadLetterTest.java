@@ -15,7 +15,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
   private void deliverAndRequeue(int times) {
     for (int n = 0; n < times; n++) {
       redeliverAll(NOW);
-      ledger.requeue(1, 0, 0, NOW);
+      Ledgers.requeue(ledger, 1, 0, 0, NOW);
     }
   }
 
@@ -24,9 +24,9 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger.limitAttempts(2);
     consumer(1, 1);
     offer(1);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     redeliverAll(NOW);
-    assertThat(ledger.requeue(1, 0, MINUTE, NOW)).isTrue();
+    assertThat(Ledgers.requeue(ledger, 1, 0, MINUTE, NOW)).isTrue();
     assertThat(ledger.view().at(0)).isEqualTo(new MessageState(Place.DEAD_LETTERING, 2, 0, 0, 0));
     assertThat(ledger.redeliverable(NOW + MINUTE)).isZero();
     assertThat(ledger.deadLetters().take(9)).containsExactly(0);
@@ -65,13 +65,13 @@ class LedgerDeadLetterTest extends LedgerFixture {
     consumer(1, 1);
     offer(1);
     ledger.reportFailure(0, 2, "first");
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     deliverAndRequeue(1);
     assertThat(ledger.hasDeadLetters()).as("the second failure has no reason").isFalse();
     redeliverAll(NOW);
     ledger.reportFailure(0, 2, "third");
     assertThat(ledger.isInFlight(1, 0)).isTrue();
-    ledger.requeue(1, 0, MINUTE, NOW);
+    Ledgers.requeue(ledger, 1, 0, MINUTE, NOW);
     assertThat(ledger.deadLetters().why(0)).isEqualTo("third");
   }
 
@@ -94,7 +94,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     offer(count);
     for (int offset = 0; offset < count; offset++) {
       ledger.reportFailure(offset, 1, "no such customer: " + offset);
-      ledger.requeue(1, offset, 0, NOW);
+      Ledgers.requeue(ledger, 1, offset, 0, NOW);
     }
     for (long offset : ledger.deadLetters().take(count)) {
       assertThat(ledger.deadLetters().why(offset)).isEqualTo("no such customer: " + offset);
@@ -156,7 +156,7 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger.limitAttempts(2);
     consumer(1, 1);
     offer(1);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     deliverAndRequeue(1);
     CursorState stored = flushed(CursorState.startingAt(0));
     ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
@@ -240,8 +240,8 @@ class LedgerDeadLetterTest extends LedgerFixture {
     ledger.limitAttempts(1);
     consumer(1, 2);
     offer(2);
-    ledger.requeue(1, 0, 0, NOW);
-    ledger.requeue(1, 1, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 0, NOW);
     ledger.deadLetters().unreadable(ledger.deadLetters().take(1)[0]);
     assertThat(ledger.deadLetters().take(9)).containsExactly(1);
     ledger.readable(0, 1);

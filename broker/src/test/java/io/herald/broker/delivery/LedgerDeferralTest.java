@@ -15,7 +15,7 @@ class LedgerDeferralTest extends LedgerFixture {
   void aRequeueWithDelayWaitsUntilItIsDue() {
     consumer(1, 1);
     offer(1);
-    assertThat(ledger.requeue(1, 0, 5_000, NOW)).isTrue();
+    assertThat(Ledgers.requeue(ledger, 1, 0, 5_000, NOW)).isTrue();
     assertThat(ledger.deferredCount()).isEqualTo(1);
     assertThat(ledger.nextWakeMillis()).isEqualTo(NOW + 5_000);
     assertThat(ledger.redeliverable(NOW + 4_999)).isZero();
@@ -27,17 +27,17 @@ class LedgerDeferralTest extends LedgerFixture {
   /** With Herald's clients, the first delay would be 90 s. */
   @Test
   void aFailedMessageDoesNotHoldUpAnOrderedTopicForLong() {
-    ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), new Random(1), Order.PARTITION);
+    ledger = Ledgers.of(LIMITS, CursorState.startingAt(0), new Random(1), Ledgers.BY_PARTITION);
     consumer(1, 1);
     offer(1);
     long now = NOW;
     for (long seconds : new long[] {1, 2, 4, 8}) {
-      ledger.requeue(1, 0, ledger.defaultDelay(0, 90_000), now);
+      Ledgers.requeue(ledger, 1, 0, ledger.defaultDelay(0, 90_000), now);
       assertThat(ledger.nextWakeMillis()).isEqualTo(now + 1_000 * seconds);
       now += 1_000 * seconds;
       redeliverAll(now);
     }
-    ledger.requeue(1, 0, ledger.defaultDelay(0, 500), now);
+    Ledgers.requeue(ledger, 1, 0, ledger.defaultDelay(0, 500), now);
     assertThat(ledger.nextWakeMillis()).isEqualTo(now + 500);
     redeliverAll(now + 500);
     ledger.requeue(1, 0, 90_000, Integer.MAX_VALUE, "as the consumer wants it", now + 500);
@@ -50,7 +50,7 @@ class LedgerDeferralTest extends LedgerFixture {
     ledger.ttl(2_000);
     consumer(1, 1);
     offer(1);
-    ledger.requeue(1, 0, 1_900, NOW);
+    Ledgers.requeue(ledger, 1, 0, 1_900, NOW);
     redeliverAll(NOW + 2_000);
     assertThat(ledger.expiredCount()).isEqualTo(1);
   }
@@ -59,7 +59,7 @@ class LedgerDeferralTest extends LedgerFixture {
   void aRequeueDelayIsClamped() {
     consumer(1, 1);
     offer(1);
-    ledger.requeue(1, 0, Long.MAX_VALUE, NOW);
+    Ledgers.requeue(ledger, 1, 0, Long.MAX_VALUE, NOW);
     assertThat(ledger.nextWakeMillis()).isEqualTo(NOW + LIMITS.maxReqTimeoutMillis());
   }
 
@@ -68,9 +68,9 @@ class LedgerDeferralTest extends LedgerFixture {
     consumer(1, 10);
     offer(4);
     for (int offset = 0; offset < 3; offset++) {
-      assertThat(ledger.requeue(1, offset, 1000, NOW)).isTrue();
+      assertThat(Ledgers.requeue(ledger, 1, offset, 1000, NOW)).isTrue();
     }
-    assertThat(ledger.requeue(1, 3, 1000, NOW)).isFalse();
+    assertThat(Ledgers.requeue(ledger, 1, 3, 1000, NOW)).isFalse();
     assertThat(ledger.finish(1, 3)).isTrue();
   }
 
@@ -91,10 +91,10 @@ class LedgerDeferralTest extends LedgerFixture {
   void upcomingMessagesAreThoseThatAreDeliveredNext() {
     consumer(1, 10);
     offer(5);
-    ledger.requeue(1, 0, 900, NOW);
-    ledger.requeue(1, 1, 500, NOW);
-    ledger.requeue(1, 2, 500, NOW);
-    ledger.requeue(1, 3, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 900, NOW);
+    Ledgers.requeue(ledger, 1, 1, 500, NOW);
+    Ledgers.requeue(ledger, 1, 2, 500, NOW);
+    Ledgers.requeue(ledger, 1, 3, 0, NOW);
     assertThat(ledger.view().upcoming(9, NOW + 900)).containsExactly(0, 1, 2, 3);
     assertThat(ledger.view().upcoming(9, NOW + 899)).containsExactly(1, 2, 3);
     assertThat(ledger.view().upcoming(2, NOW + 900)).containsExactly(1, 3);
@@ -115,21 +115,21 @@ class LedgerDeferralTest extends LedgerFixture {
   void dueTimesFromAnIncorrectClockAreIgnored() {
     long wrong = NOW + 31_536_000_000L;
     Limits limits = new Limits(3, 900_000, 3_600_000, new Limits.Parking(1, 10, 100));
-    ledger = new ChannelLedger(limits, CursorState.startingAt(0), new Random(1));
+    ledger = Ledgers.of(limits, CursorState.startingAt(0), new Random(1));
     long[] dues = {wrong + 9, wrong + 9, wrong + 9, NOW + 9, wrong + 9};
     Deferrals all = new Deferrals(new long[] {1, 2, 3, 4, 5}, dues);
     consumer(1, 10);
     ledger.offer(0, 4, all, wrong, wrong, sink);
-    ledger.requeue(1, 0, 9, wrong);
+    Ledgers.requeue(ledger, 1, 0, 9, wrong);
 
-    ledger = new ChannelLedger(limits, flushed(CursorState.startingAt(0)), new Random(1));
+    ledger = Ledgers.of(limits, flushed(CursorState.startingAt(0)), new Random(1));
     ledger.trustClock(true, NOW);
     consumer(1, 10);
     delivered.clear();
     ledger.offer(4, 2, all, NOW, NOW, sink);
     assertThat(ledger.nextWakeMillis()).isLessThanOrEqualTo(NOW);
     ParkedMessages.Scan scan = ledger.parked().beginScan(NOW);
-    scan.add(new MessageBatch(0, 6, new byte[0], 0, 0, all));
+    scan.add(new MessageBatch(0, 6, new byte[0], 0, 0, all), (found, dueAt) -> {});
     assertThat(ledger.parked().load(scan)).isZero();
     for (long offset : ledger.takeRedeliveries(10, false, NOW)) {
       assertThat(ledger.admit(offset, true, all.dueMillisOf(offset), NOW)).isTrue();
@@ -152,13 +152,15 @@ class LedgerDeferralTest extends LedgerFixture {
     Deferrals deferrals = new Deferrals(new long[] {0, 1, 2, 3}, later);
     assertThat(ledger.offer(0, 6, deferrals, NOW, NOW, sink)).isEqualTo(6);
     assertThat(delivered).containsExactly("1:4+2");
-    assertThat(ledger.requeue(1, 4, 1000, NOW)).as("nor do they take the room of REQ").isTrue();
+    assertThat(Ledgers.requeue(ledger, 1, 4, 1000, NOW))
+        .as("nor do they take the room of REQ")
+        .isTrue();
   }
 
   @Test
   void theReadablePartOfASpanIsLoadedWhileTheRestWaits() {
     Limits limits = new Limits(3, 900_000, 3_600_000, new Limits.Parking(2, 20, 100));
-    ledger = new ChannelLedger(limits, CursorState.startingAt(0), new Random(1));
+    ledger = Ledgers.of(limits, CursorState.startingAt(0), new Random(1));
     consumer(1, 10);
     long due = NOW + 60_000;
     long[] offsets = LongStream.range(0, 8).toArray();
@@ -169,7 +171,7 @@ class LedgerDeferralTest extends LedgerFixture {
     parked.unreadable(parked.beginScan(due), 5);
 
     ParkedMessages.Scan rest = parked.beginScan(due);
-    rest.add(batch);
+    rest.add(batch, (found, dueAt) -> {});
     assertThat(parked.load(rest)).isZero();
     assertThat(ledger.view().deferred(9)).containsExactly(0, 1, 5, 6, 7);
     assertThat(parked.beginScan(due)).isNull();

@@ -72,11 +72,11 @@ class LedgerFilterTest extends LedgerFixture {
   /** Otherwise it would be fetched repeatedly. */
   @Test
   void aWaitingMessageInAnOrderedTopicIsNotFetchedForANonMatchingConsumer() {
-    ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), new Random(1), Order.PARTITION);
+    ledger = Ledgers.of(LIMITS, CursorState.startingAt(0), new Random(1), Ledgers.BY_PARTITION);
     ledger.filter(LedgerFilterTest::passed, false);
     consumer(1, 1, EVEN);
     offer(2);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     ledger.ready(1, 0);
     consumer(2, 1, ODD);
     redeliverAll(NOW);
@@ -89,7 +89,7 @@ class LedgerFilterTest extends LedgerFixture {
   @Test
   void samplingWithAFilterLeavesNoMessagesStranded() {
     ledger.filter(offset -> 1L << EVEN, false);
-    ledger.addConsumer(1, TIMEOUT, 20, Proximity.ZONE);
+    ledger.addConsumer(1, TIMEOUT, 20, Proximity.ZONE, null);
     ledger.filter(1, EVEN);
     ledger.ready(1, 10_000);
     consumer(2, 100, ODD);
@@ -178,7 +178,7 @@ class LedgerFilterTest extends LedgerFixture {
           finished.add(offset);
           inFlight.remove(offset);
         } else if (dice == 3) {
-          ledger.requeue(recipient, offset, 0, NOW);
+          Ledgers.requeue(ledger, recipient, offset, 0, NOW);
           inFlight.remove(offset);
         }
       }

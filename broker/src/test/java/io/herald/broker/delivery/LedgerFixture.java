@@ -27,11 +27,11 @@ abstract class LedgerFixture {
   ChannelLedger ledger = ledgerFrom(CursorState.startingAt(0));
 
   static ChannelLedger ledgerFrom(CursorState cursor) {
-    return new ChannelLedger(LIMITS, cursor, new Random(1));
+    return Ledgers.of(LIMITS, cursor, new Random(1));
   }
 
   void consumer(long id, int readyCount) {
-    ledger.addConsumer(id, TIMEOUT, 0, Proximity.ZONE);
+    ledger.addConsumer(id, TIMEOUT, 0, Proximity.ZONE, null);
     ledger.ready(id, readyCount);
   }
 

@@ -123,12 +123,12 @@ class LedgerMemoryTest extends LedgerFixture {
     assertThat(offer(COUNT)).isEqualTo(pressure.activeMax);
     assertThat(ledger.isLowOnMemory()).isTrue();
     for (int offset = 0; offset < pressure.deferredMax; offset++) {
-      assertThat(ledger.requeue(1, offset, DELAY, NOW)).isTrue();
+      assertThat(Ledgers.requeue(ledger, 1, offset, DELAY, NOW)).isTrue();
     }
     assertThat(offer(COUNT)).as("deferred ones hold up nothing").isEqualTo(pressure.activeMax);
     long next = pressure.deferredMax;
-    assertThat(ledger.requeue(1, next, DELAY, NOW)).isFalse();
-    assertThat(ledger.requeue(1, next, 0, NOW)).isTrue();
+    assertThat(Ledgers.requeue(ledger, 1, next, DELAY, NOW)).isFalse();
+    assertThat(Ledgers.requeue(ledger, 1, next, 0, NOW)).isTrue();
     assertThat(offer(COUNT)).as("while it waits for redelivery").isZero();
     assertThat(ledger.finish(1, next + 1)).isTrue();
     assertThat(offer(COUNT)).isEqualTo(1);
@@ -158,7 +158,7 @@ class LedgerMemoryTest extends LedgerFixture {
   }
 
   private void open(MemoryPressure pressure) {
-    ledger = new ChannelLedger(WIDE, cursor, new Random(1));
+    ledger = Ledgers.of(WIDE, cursor, new Random(1));
     ledger.limitMemory(pressure);
     consumer(1, COUNT);
   }
@@ -208,7 +208,7 @@ class LedgerMemoryTest extends LedgerFixture {
   private void load() {
     ParkedMessages parked = ledger.parked();
     for (Scan scan = parked.beginScan(now); scan != null; scan = parked.beginScan(now)) {
-      scan.add(log);
+      scan.add(log, (found, dueAt) -> {});
       assertThat(parked.load(scan)).isZero();
       ledger.expire(now);
     }

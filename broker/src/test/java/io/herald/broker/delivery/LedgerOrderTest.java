@@ -27,7 +27,7 @@ class LedgerOrderTest extends LedgerFixture {
 
   private void open(Order order, LongUnaryOperator keyOfOffset, int readyCount) {
     keys = keyOfOffset;
-    ledger = new ChannelLedger(LIMITS, stored, new Random(1), order);
+    ledger = Ledgers.of(LIMITS, stored, new Random(1), order);
     ledger.order().hashes(keys);
     consumer(1, readyCount);
     delivered.clear();
@@ -60,7 +60,7 @@ class LedgerOrderTest extends LedgerFixture {
   @Test
   void aMillionWithheldMessagesTakeLittleMemoryAndDelayNoOther() {
     consumer(1, 9);
-    ledger.withholdTo(NOW - 1, Long.MAX_VALUE, NOW);
+    ledger.order().withholdTo(NOW - 1, Long.MAX_VALUE, NOW);
 
     assertThat(ledger.offer(0, 1_000_000, Deferrals.NONE, NOW - 1, NOW, sink)).isEqualTo(1_000_000);
     offer(1);
@@ -72,16 +72,16 @@ class LedgerOrderTest extends LedgerFixture {
 
   @Test
   void aWithheldMessageHoldsItsKeyUntilItExpires() {
-    ledger = new ChannelLedger(LIMITS, stored, new Random(1), new Order(OrderBy.KEY, false, false));
+    ledger = Ledgers.of(LIMITS, stored, new Random(1), new Order(OrderBy.KEY, false, false));
     ledger.order().hashes(offset -> offset < 3 ? 1 : 2);
     consumer(1, 9);
-    ledger.withholdTo(NOW - 1, Long.MAX_VALUE, NOW);
+    ledger.order().withholdTo(NOW - 1, Long.MAX_VALUE, NOW);
     ledger.offer(0, 2, Deferrals.NONE, NOW - 1, NOW, sink);
     offer(2);
     assertThat(delivered).containsExactly("1:3+1");
 
     ledger.ttl(1);
-    ledger.withholdTo(0, Long.MAX_VALUE, NOW);
+    ledger.order().withholdTo(0, Long.MAX_VALUE, NOW);
     ledger.order().expire(ledger.order().stalled(0, 2));
     for (long offset : ledger.takeRedeliveries(9, false, NOW)) {
       ledger.redeliver(offset, offset < 2 ? NOW - 1 : NOW, NOW, again);
@@ -96,28 +96,26 @@ class LedgerOrderTest extends LedgerFixture {
   @Test
   void messagesBehindAWithheldOneGetAWholeTtlAfterTheWithholding() {
     long ttl = 1000;
-    ledger =
-        new ChannelLedger(
-            LIMITS, stored, new Random(1), new Order(OrderBy.PARTITION, false, false));
+    ledger = Ledgers.of(LIMITS, stored, new Random(1), new Order(OrderBy.PARTITION, false, false));
     consumer(1, 9);
-    ledger.withholdTo(NOW - ttl, Long.MAX_VALUE, NOW);
+    ledger.order().withholdTo(NOW - ttl, Long.MAX_VALUE, NOW);
     ledger.offer(0, 1, Deferrals.NONE, NOW - ttl, NOW, sink);
     assertThat(ledger.offer(1, 2, Deferrals.NONE, NOW, NOW, sink)).isZero();
 
     long end = NOW + 5 * ttl;
-    ledger.withholdTo(end - ttl, Long.MAX_VALUE, end);
+    ledger.order().withholdTo(end - ttl, Long.MAX_VALUE, end);
     assertThat(ledger.order().withholds(NOW)).isFalse();
     ledger.ttl(ttl);
-    assertThat(ledger.withholdTo(0, Long.MAX_VALUE, end)).isTrue();
+    assertThat(ledger.order().withholdTo(0, Long.MAX_VALUE, end)).isTrue();
     assertThat(ledger.order().isExpired(NOW - ttl, end)).isTrue();
     ledger.order().expire(ledger.order().stalled(0, 1));
 
-    ledger.withholdTo(0, Long.MAX_VALUE, end + ttl - 1);
+    ledger.order().withholdTo(0, Long.MAX_VALUE, end + ttl - 1);
     ledger.offer(1, 2, Deferrals.NONE, NOW, end + ttl - 1, sink);
     assertThat(delivered).containsExactly("1:1+1");
     assertThat(ledger.expiredCount()).isEqualTo(1);
 
-    ledger.withholdTo(0, Long.MAX_VALUE, end + ttl);
+    ledger.order().withholdTo(0, Long.MAX_VALUE, end + ttl);
     ledger.offer(2, 1, Deferrals.NONE, NOW, end + ttl, sink);
     assertThat(ledger.expiredCount()).isEqualTo(2);
   }
@@ -125,11 +123,11 @@ class LedgerOrderTest extends LedgerFixture {
   @Test
   void withheldMessagesThatDelayNoOtherExtendNoTtl() {
     consumer(1, 9);
-    ledger.withholdTo(NOW - 1000, Long.MAX_VALUE, NOW);
+    ledger.order().withholdTo(NOW - 1000, Long.MAX_VALUE, NOW);
     ledger.offer(0, 1, Deferrals.NONE, NOW - 1000, NOW, sink);
 
     ledger.ttl(1000);
-    ledger.withholdTo(0, Long.MAX_VALUE, NOW + 1000);
+    ledger.order().withholdTo(0, Long.MAX_VALUE, NOW + 1000);
 
     assertThat(ledger.order().isExpired(NOW, NOW + 1000)).isTrue();
   }
@@ -178,7 +176,8 @@ class LedgerOrderTest extends LedgerFixture {
     for (int round = 0; round < 20; round++) {
       offer((int) (5000 - ledger.readOffset()));
       for (long offset : ledger.view().inFlight(500)) {
-        assertThat(offset == 7 ? ledger.requeue(1, 7, 0, NOW) : ledger.finish(1, offset)).isTrue();
+        assertThat(offset == 7 ? Ledgers.requeue(ledger, 1, 7, 0, NOW) : ledger.finish(1, offset))
+            .isTrue();
       }
       proceed();
     }
@@ -202,7 +201,7 @@ class LedgerOrderTest extends LedgerFixture {
 
   @Test
   void anOrderedTopicNeitherReadsAheadNorWaitsForAFlush() {
-    open(Order.PARTITION, offset -> 1, 10);
+    open(Ledgers.BY_PARTITION, offset -> 1, 10);
     assertThat(offer(3)).isEqualTo(1);
     assertThat(ledger.wantsUnread()).isFalse();
     assertThat(ledger.order().isLimitReached()).isFalse();
@@ -248,7 +247,7 @@ class LedgerOrderTest extends LedgerFixture {
 
     assertThat(ledger.unblock(0, true)).isTrue();
     proceed();
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     assertThat(place(0)).isEqualTo(Place.BLOCKED);
     assertThat(ledger.unblock(0, false)).isTrue();
     ledger.deadLetters().published(ledger.deadLetters().take(1)[0]);
@@ -261,7 +260,7 @@ class LedgerOrderTest extends LedgerFixture {
     open(SKIP, offset -> 1, 10);
     ledger.limitAttempts(1);
     offer(2);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     proceed();
     delivered.clear();
     ledger.returnDeadLetters();
@@ -285,9 +284,9 @@ class LedgerOrderTest extends LedgerFixture {
 
   @Test
   void aKeyIsReleasedOnlyByAConfirmationEvenIfItsFinishIsAlreadyStored() {
-    open(Order.NONE, offset -> 1, 10);
+    open(Ledgers.UNORDERED, offset -> 1, 10);
     offer(2);
-    ledger.requeue(1, 1, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 0, NOW);
     ledger.order().configure(SKIP);
     ledger.finish(1, 0);
     proceed();
@@ -351,7 +350,7 @@ class LedgerOrderTest extends LedgerFixture {
     open(SKIP, offset -> 1 + offset % 3, 10);
     offer(300);
     ledger.ready(1, 1);
-    ledger.requeue(1, 0, 0, NOW - 1);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW - 1);
     for (int round = 0; round < 5 && place(0) != Place.IN_FLIGHT; round++) {
       LongStream.of(ledger.view().inFlight(10)).forEach(offset -> ledger.finish(1, offset));
       ledger.expire(NOW);
@@ -403,7 +402,7 @@ class LedgerOrderTest extends LedgerFixture {
     proceed();
     assertThat(delivered).containsExactly("1:0 x2", "1:2 x1");
 
-    ledger.order().configure(Order.NONE);
+    ledger.order().configure(Ledgers.UNORDERED);
     keys = offset -> KeyOrder.NO_KEY;
     learn();
     assertThat(ledger.readyCount()).as("released gradually").isBetween(10, 50_000);

@@ -94,7 +94,7 @@ class LedgerOutcomeTest extends LedgerFixture {
   @Test
   void aBlockedKeyKeepsItsReason() {
     Order blocking = new Order(OrderBy.KEY, true, true);
-    ledger = new ChannelLedger(LIMITS, START, new Random(1), blocking);
+    ledger = Ledgers.of(LIMITS, START, new Random(1), blocking);
     ledger.order().hashes(offset -> offset + 1);
     ledger.limitAttempts(1);
     consumer(1, 10);
@@ -105,7 +105,7 @@ class LedgerOutcomeTest extends LedgerFixture {
     cursor.persist(ledger.delta());
     cursor.recoverFromSnapshot();
 
-    ledger = new ChannelLedger(LIMITS, cursor.state(), new Random(1), blocking);
+    ledger = Ledgers.of(LIMITS, cursor.state(), new Random(1), blocking);
     assertThat(ledger.view().failureReason(0)).isEqualTo("card declined");
     assertThat(ledger.view().failureReason(1)).isEqualTo("timed out");
     ledger.empty(2);

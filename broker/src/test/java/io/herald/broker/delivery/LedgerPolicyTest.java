@@ -31,13 +31,13 @@ class LedgerPolicyTest extends LedgerFixture {
     offer(1);
     long now = NOW;
     for (long expected : new long[] {1000, 2000, 4000}) {
-      ledger.requeue(1, 0, 0, now);
+      Ledgers.requeue(ledger, 1, 0, 0, now);
       long due = ledger.view().at(0).untilMillis();
       assertThat(due - now).isBetween(expected * 8 / 10, expected * 12 / 10);
       now = due;
       redeliverAll(now);
     }
-    ledger.requeue(1, 0, 0, now);
+    Ledgers.requeue(ledger, 1, 0, 0, now);
     assertThat(ledger.hasDeadLetters()).isTrue();
   }
 
@@ -48,7 +48,7 @@ class LedgerPolicyTest extends LedgerFixture {
     consumer(2, 10);
     assertThat(offer(5)).isEqualTo(2);
     assertThat(ledger.view().processable(3)).isEqualTo(2);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     assertThat(offer(3)).isEqualTo(1);
   }
 
@@ -82,10 +82,10 @@ class LedgerPolicyTest extends LedgerFixture {
     consumer(1, 4);
     offer(4);
     for (long offset = 0; offset < LIMITS.maxDeferred(); offset++) {
-      assertThat(ledger.requeue(1, offset, HOUR, NOW)).isTrue();
+      assertThat(Ledgers.requeue(ledger, 1, offset, HOUR, NOW)).isTrue();
       assertThat(ledger.view().at(offset).untilMillis()).isEqualTo(NOW + HOUR);
     }
-    assertThat(ledger.requeue(1, 3, HOUR, NOW)).isFalse();
+    assertThat(Ledgers.requeue(ledger, 1, 3, HOUR, NOW)).isFalse();
   }
 
   @Test
@@ -94,7 +94,7 @@ class LedgerPolicyTest extends LedgerFixture {
     consumer(1, 3);
     offer(3);
     ledger.postpone(0);
-    ledger.requeue(1, 0, 200, NOW);
+    Ledgers.requeue(ledger, 1, 0, 200, NOW);
     ledger.removeConsumer(1);
     assertThat(ledger.view().at(0).untilMillis()).isEqualTo(NOW + 200);
     assertThat(ledger.redeliverable(NOW)).isEqualTo(2);

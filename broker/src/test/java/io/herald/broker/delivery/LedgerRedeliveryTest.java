@@ -14,7 +14,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
   void messagesBeingFetchedArePutBackWhenTheChannelIsPaused() {
     consumer(1, 10);
     offer(1);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     ledger.pause(true);
     assertThat(ledger.redeliver(0, NOW, NOW, again)).isEqualTo(Redelivery.PUT_BACK);
@@ -25,9 +25,9 @@ class LedgerRedeliveryTest extends LedgerFixture {
   void requeuedMessagesAreDeliveredInOrderAfterWaitingOnes() {
     consumer(1, 3);
     offer(3);
-    ledger.requeue(1, 2, 0, NOW);
-    ledger.requeue(1, 0, 0, NOW);
-    ledger.requeue(1, 1, 0, NOW);
+    Ledgers.requeue(ledger, 1, 2, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 0, NOW);
     assertThat(ledger.requeueCount()).isEqualTo(3);
     assertThat(ledger.takeRedeliveries(10, false, NOW)).containsExactly(2, 0, 1);
   }
@@ -40,7 +40,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
     consumer(1, 1);
     for (int i = 0; i < 3; i++) {
       redeliverAll(NOW);
-      ledger.requeue(1, 0, 0, NOW);
+      Ledgers.requeue(ledger, 1, 0, 0, NOW);
     }
     assertThat(delivered).containsExactly("1:0 x65535", "1:0 x65535", "1:0 x65535");
   }
@@ -49,8 +49,8 @@ class LedgerRedeliveryTest extends LedgerFixture {
   void aMessageWithoutAConsumerGoesBackToTheFront() {
     consumer(1, 2);
     offer(2);
-    ledger.requeue(1, 0, 0, NOW);
-    ledger.requeue(1, 1, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 1, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     ledger.ready(1, 0);
     assertThat(ledger.redeliver(0, NOW, NOW, again)).isEqualTo(Redelivery.PUT_BACK);
@@ -62,7 +62,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
   void messagesBeingFetchedUseCapacity() {
     consumer(1, 2);
     offer(1);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     assertThat(ledger.capacity()).isEqualTo(1);
     ledger.unreadable(0);
@@ -75,7 +75,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
     consumer(1, 2);
     offer(1);
     assertThat(ledger.skip(0)).isFalse();
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     ledger.takeRedeliveries(1, false, NOW);
     assertThat(ledger.skip(0)).isTrue();
     assertThat(ledger.ackFloor()).isEqualTo(1);
@@ -90,11 +90,11 @@ class LedgerRedeliveryTest extends LedgerFixture {
     while (delivered.size() < deliveries) {
       for (long offset : ledger.takeRedeliveries(10, ledger.readOffset() < published, NOW)) {
         ledger.redeliver(offset, NOW, NOW, again);
-        ledger.requeue(1, offset, 0, NOW);
+        Ledgers.requeue(ledger, 1, offset, 0, NOW);
       }
       long next = ledger.readOffset();
       if (next < published && offer(1) > 0) {
-        ledger.requeue(1, next, 0, NOW);
+        Ledgers.requeue(ledger, 1, next, 0, NOW);
       }
     }
   }
@@ -113,7 +113,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
   void newerMessagesDoNotDelayARequeuedMessage() {
     consumer(1, 1);
     offer(1);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     assertThat(ledger.takeRedeliveries(10, true, NOW)).isEmpty();
     assertThat(ledger.offer(1, 1, Deferrals.NONE, NOW + 1, NOW + 1, sink)).isEqualTo(1);
     ledger.finish(1, 1);
@@ -124,7 +124,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
   void aLargeBacklogDoesNotDelayARequeuedMessageForever() {
     consumer(1, 1);
     offer(1);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     long timeout = Redeliveries.WAIT_MILLIS_MAX;
     assertThat(ledger.takeRedeliveries(10, true, NOW + timeout - 1)).isEmpty();
     assertThat(ledger.takeRedeliveries(10, true, NOW + timeout)).containsExactly(0);
@@ -149,7 +149,7 @@ class LedgerRedeliveryTest extends LedgerFixture {
     consumer(1, 100);
     assertThat(offer(100)).isEqualTo(MemoryPressure.SEVERE.activeMax);
     for (int attempts = 2; attempts < 10; attempts++) {
-      ledger.requeue(1, 0, 0, NOW);
+      Ledgers.requeue(ledger, 1, 0, 0, NOW);
       assertThat(ledger.takeRedeliveries(10, true, NOW)).containsExactly(0);
       assertThat(offer(1)).isZero();
       ledger.redeliver(0, NOW, NOW, again);
@@ -159,13 +159,13 @@ class LedgerRedeliveryTest extends LedgerFixture {
 
   @Test
   void capacityReservedForStuckNewMessagesIsNotLost() {
-    ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE);
+    ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE, null);
     ledger.ready(1, 1);
     consumer(2, 2);
     assertThat(offer(2)).isEqualTo(2);
     ledger.ready(2, 0); // from here on, only the sampling consumer has capacity, and it receives 1%
-    ledger.requeue(2, 0, 0, NOW);
-    ledger.requeue(2, 1, 0, NOW);
+    Ledgers.requeue(ledger, 2, 0, 0, NOW);
+    Ledgers.requeue(ledger, 2, 1, 0, NOW);
     for (int i = 0; i < 5; i++) {
       for (long offset : ledger.takeRedeliveries(10, true, NOW)) {
         ledger.redeliver(offset, NOW, NOW, again);

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class LedgerSamplingTest extends LedgerFixture {
   @Test
   void aSamplingConsumerLeavesTheRestToTheOthers() {
-    ledger.addConsumer(1, TIMEOUT, 10, Proximity.ZONE);
+    ledger.addConsumer(1, TIMEOUT, 10, Proximity.ZONE, null);
     ledger.ready(1, 100_000);
     consumer(2, 100_000);
     assertThat(offer(10_000)).isEqualTo(10_000);
@@ -19,7 +19,7 @@ class LedgerSamplingTest extends LedgerFixture {
 
   @Test
   void messagesSkippedBySamplingWaitForANonSamplingConsumer() {
-    ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE);
+    ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE, null);
     ledger.ready(1, 1000);
     consumer(2, 0);
     int taken = offer(10_000);
@@ -32,12 +32,12 @@ class LedgerSamplingTest extends LedgerFixture {
 
   @Test
   void aDeferredMessageWaitingForAnotherConsumerDoesNotBlockAFailedOne() {
-    ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE);
+    ledger.addConsumer(1, TIMEOUT, 1, Proximity.ZONE, null);
     consumer(2, 1);
     offer(1);
     offer(1, 1, NOW + 1);
     ledger.ready(2, 0);
-    ledger.requeue(2, 0, 0, NOW + 2);
+    Ledgers.requeue(ledger, 2, 0, 0, NOW + 2);
     ledger.ready(1, 1);
     redeliverAll(NOW + 3);
     assertThat(delivered).containsExactly("2:0+1", "1:0 x2");
@@ -50,7 +50,7 @@ class LedgerSamplingTest extends LedgerFixture {
 
   @Test
   void ifAllConsumersSampleTheRestIsFinished() {
-    ledger.addConsumer(1, TIMEOUT, 25, Proximity.ZONE);
+    ledger.addConsumer(1, TIMEOUT, 25, Proximity.ZONE, null);
     ledger.ready(1, 100_000);
     assertThat(offer(20_000)).isEqualTo(20_000);
     assertThat(ledger.inFlightCount()).isBetween(4_700, 5_300);

@@ -49,14 +49,14 @@ class ProximityTest extends LedgerFixture {
     consumer(1, 1, ELSEWHERE);
     offer(1);
     consumer(2, 1, REGION);
-    ledger.requeue(1, 0, 0, NOW);
+    Ledgers.requeue(ledger, 1, 0, 0, NOW);
     delivered.clear();
     redeliverAll(NOW);
     assertThat(delivered).containsExactly("2:0 x2");
   }
 
   private void consumer(long id, int readyCount, Proximity proximity) {
-    ledger.addConsumer(id, TIMEOUT, 0, proximity);
+    ledger.addConsumer(id, TIMEOUT, 0, proximity, null);
     ledger.ready(id, readyCount);
   }
 }

@@ -94,11 +94,11 @@ final class SimulatedChannel extends ConsumerSimulation {
       this.index = index;
       Order order =
           switch (keys) {
-            case UNORDERED -> Order.NONE;
-            case 1 -> Order.PARTITION;
+            case UNORDERED -> Ledgers.UNORDERED;
+            case 1 -> Ledgers.BY_PARTITION;
             default -> new Order(OrderBy.KEY, true, false);
           };
-      ledger = new ChannelLedger(LIMITS, CursorState.startingAt(0), random, order);
+      ledger = Ledgers.of(LIMITS, CursorState.startingAt(0), random, order);
       ledger.order().hashes(offset -> 1 + offset % keys);
     }
 
@@ -282,7 +282,7 @@ final class SimulatedChannel extends ConsumerSimulation {
       boolean wasInFlight =
           switch (response) {
             case FIN -> ledger.finish(id, offset);
-            case REQ -> ledger.requeue(id, offset, 0, now);
+            case REQ -> Ledgers.requeue(ledger, id, offset, 0, now);
             case TOUCH -> ledger.touch(id, offset, now);
           };
       if (!wasInFlight) {

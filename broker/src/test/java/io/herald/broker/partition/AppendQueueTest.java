@@ -26,7 +26,11 @@ class AppendQueueTest {
   private static final int FRAME = MessageFrame.HEADER_BYTES + 6;
 
   private AppendQueue queue =
-      new AppendQueue(1, 5 * FRAME, 5 * FRAME, new DedupWindow(1000, 3, age -> true));
+      new AppendQueue(
+          1,
+          5 * FRAME,
+          5 * FRAME,
+          new DedupWindow(() -> 1000, () -> 3, age -> true, 0x9E3779B97F4A7C15L));
   private final TestInbox<AppendReply> publisher = TestInbox.create();
   private long lastToken;
 
@@ -81,7 +85,12 @@ class AppendQueueTest {
 
   @Test
   void batchesGrowToTheirMaximumIfEachTakesARoundTrip() {
-    queue = new AppendQueue(1, 1000 * FRAME, 3500 * FRAME, new DedupWindow(1000, 3, age -> true));
+    queue =
+        new AppendQueue(
+            1,
+            1000 * FRAME,
+            3500 * FRAME,
+            new DedupWindow(() -> 1000, () -> 3, age -> true, 0x9E3779B97F4A7C15L));
     List<Integer> counts = new ArrayList<>();
     Await.until(
         "batches have grown",

@@ -3,6 +3,7 @@ package io.herald.broker.partition;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.herald.broker.delivery.ChannelLedger;
+import io.herald.broker.delivery.Ledgers;
 import io.herald.broker.delivery.Limits;
 import io.herald.broker.delivery.MemoryPressure;
 import io.herald.broker.delivery.Order;
@@ -94,9 +95,8 @@ final class SimulatedChannel {
 
   private void open() {
     restarts++;
-    Order order = settings.isOrdered() ? Order.PARTITION : Order.NONE;
-    ledger =
-        new ChannelLedger(limits, cursor.state(), new java.util.Random(random.nextLong()), order);
+    Order order = settings.isOrdered() ? Ledgers.BY_PARTITION : Ledgers.UNORDERED;
+    ledger = Ledgers.of(limits, cursor.state(), new java.util.Random(random.nextLong()), order);
     ledger.limitAttempts(settings.attemptsMax());
     ledger.ttl(settings.ttlMillis());
     storedFloor = ledger.ackFloor();
@@ -109,7 +109,7 @@ final class SimulatedChannel {
     fetched.clear();
     toDeadLetter.clear();
     for (int consumer = 1; consumer <= CONSUMERS; consumer++) {
-      ledger.addConsumer(consumer, MSG_TIMEOUT, 0, Proximity.ZONE);
+      ledger.addConsumer(consumer, MSG_TIMEOUT, 0, Proximity.ZONE, null);
       ledger.ready(consumer, READY);
     }
   }
@@ -240,7 +240,7 @@ final class SimulatedChannel {
         done.set((int) Math.min(scan.position(), missingTo), (int) Math.min(next, missingTo));
         scan.skipTo(next);
       } else if (batch.metadata().isFor(name)) {
-        scan.add(batch);
+        scan.add(batch, (found, dueAt) -> {});
       } else {
         scan.skipTo(batch.endOffset());
       }
@@ -310,7 +310,7 @@ final class SimulatedChannel {
       }
     } else if (dice < 9) {
       long delay = dice < 8 ? 0 : 1 + random.nextInt(5000);
-      boolean isTaken = ledger.requeue(held.consumer(), offset, delay, now);
+      boolean isTaken = Ledgers.requeue(ledger, held.consumer(), offset, delay, now);
       if (isTaken || delay == 0) {
         hasEffect(offset, held, isTaken);
         if (delay > 0) {

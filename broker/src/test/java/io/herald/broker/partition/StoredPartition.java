@@ -108,7 +108,8 @@ final class StoredPartition {
 
   /** A window with the stored keys, as a partition has after a restart. */
   DedupWindow recoveredWindow(long nowMillis) {
-    DedupWindow window = new DedupWindow(windowMillis, keysMax, age -> true);
+    DedupWindow window =
+        new DedupWindow(() -> windowMillis, () -> keysMax, age -> true, 0x9E3779B97F4A7C15L);
     KeyLog keys = keys(nowMillis);
     for (int n = 0; n < keys.size(); n++) {
       window.add(keys.key(n), keys.offset(n), keys.millis(n));
