@@ -67,7 +67,8 @@ final class DeferredScan implements ChannelReader.Visitor, ChannelParts.Part {
           new DeferredAhead(
               DeferredAhead.EXACT_MAX, HeapBudget.CHANNELS.of(context.spec().partition().topic()));
       isAwaited = true;
-      context.after(WAIT_MAX, this::endWait);
+      DeferredAhead scan = found;
+      context.after(WAIT_MAX, () -> timedOut(scan));
       reader.scan(this);
     }
   }
@@ -138,6 +139,13 @@ final class DeferredScan implements ChannelReader.Visitor, ChannelParts.Part {
 
   private void skipTo(long offset) {
     left = left.within(offset, Long.MAX_VALUE);
+  }
+
+  /** The timer of an earlier scan must not end the wait for the current one. */
+  private void timedOut(DeferredAhead scan) {
+    if (scan.equals(found)) {
+      endWait();
+    }
   }
 
   private void endWait() {

@@ -19,6 +19,7 @@ import io.herald.broker.seek.SeekChannel;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.protocol.message.MessageId;
 import io.herald.protocol.name.ChannelName;
+import io.herald.testkit.Await;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -58,6 +59,19 @@ class RestartedChannelTest {
     return ask(PeekChannel.all(MAIL, state, 100, 100, Map.of()), ChannelPeek.class);
   }
 
+  /**
+   * Lists the deferred messages. A query waits for their scan, but only for a second. If a busy
+   * machine may have used up that time since the scan began, this waits for the scan itself.
+   */
+  private ChannelPeek peekDeferred(long beganMillis, long expected) {
+    ChannelPeek first = peek(PeekState.DEFERRED);
+    if (NodeClock.monotonicMillis() - beganMillis < 900) {
+      return first;
+    }
+    Await.until("the scan has ended", () -> peek(PeekState.DEFERRED).total() == expected);
+    return peek(PeekState.DEFERRED);
+  }
+
   private void defer(String... bodies) {
     world.expectAppended(world.append(NodeClock.millis() + 3_600_000, List.of(bodies)));
   }
@@ -68,10 +82,11 @@ class RestartedChannelTest {
       world.publish("now");
       defer("later", "later");
     }
+    long beganMillis = NodeClock.monotonicMillis();
     crash();
     defer("after the crash");
 
-    ChannelPeek deferred = peek(PeekState.DEFERRED);
+    ChannelPeek deferred = peekDeferred(beganMillis, 21);
     assertThat(deferred.total()).isEqualTo(21);
     assertThat(deferred.entries()).hasSize(21);
     assertThat(peek(PeekState.READY).total()).isEqualTo(10);
@@ -89,8 +104,9 @@ class RestartedChannelTest {
 
     for (int round = 0; round < 2; round++) { // the second follows a consumer's reads
       var start = List.of(new Destination(0, first, Direction.EITHER));
+      long beganMillis = NodeClock.monotonicMillis();
       ask(new SeekChannel(MAIL, 0, start, DiscardPolicy.CONFIRMED), SeekResult.class);
-      assertThat(peek(PeekState.DEFERRED).total()).isEqualTo(21);
+      assertThat(peekDeferred(beganMillis, 21).total()).isEqualTo(21);
       assertThat(peek(PeekState.READY).total()).isEqualTo(11);
       TestConsumer consumer = world.subscribe("mail", 60_000).ready(11);
       consumer.consume(11);
