@@ -610,7 +610,7 @@ final class KeyedChannel {
     long[] waiting =
         LongStream.range(0, log.size()).filter(at -> place(at) == Place.WAITING_FOR_KEY).toArray();
     assertThat(view.waitingForKey(Integer.MAX_VALUE)).isEqualTo(waiting);
-    assertThat(view.ordering().waitingForKey()).isEqualTo(waiting.length);
+    assertThat(view.ordering().waitingForKey()).isEqualTo(order.by().isSet() ? waiting.length : 0);
     if (!ledger.order().isLearning()) {
       long queued = view.busiestKeys(1000).stream().mapToLong(KeyQueue::waiting).sum();
       assertThat(queued)
