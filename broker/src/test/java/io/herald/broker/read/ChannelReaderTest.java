@@ -45,7 +45,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** The log has one segment of ten messages, each in a batch of its own. */
+/** The log has one segment of ten messages, each in a separate batch. */
 class ChannelReaderTest implements ChannelReader.Host {
   private static final int END = 10;
   private static final OffsetIndex INDEX = OffsetIndex.EMPTY.with(0, 1).with(5, 6);
