@@ -14,7 +14,6 @@ import io.herald.config.SettingsLoader;
 import io.herald.node.StandaloneServer;
 import io.herald.testkit.Await;
 import io.herald.testkit.NsqConnection;
-import io.herald.testkit.SelfSigned;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
 import io.herald.tools.pipe.Item;
@@ -84,7 +83,7 @@ class OutgoingTlsTest {
     TestCertificates.create("theirs")
         .issue("foreign", KeyKind.EC_P256)
         .writeTo(Files.createDirectory(files.resolve("foreign")));
-    SelfSigned.writeTo(Files.createDirectory(files.resolve("nameless")));
+    TestCertificates.selfSigned().writeTo(Files.createDirectory(files.resolve("nameless")));
     ours.writeCa(files.resolve("ca.pem"));
     Files.write(
         files.resolve("ca.pem"),

@@ -13,7 +13,6 @@ import io.herald.cluster.membership.AkkaStartupLog;
 import io.herald.node.tls.ClusterTls;
 import io.herald.testkit.Await;
 import io.herald.testkit.CapturedLog;
-import io.herald.testkit.SelfSigned;
 import io.herald.testkit.tls.KeyFormat;
 import io.herald.testkit.tls.KeyKind;
 import io.herald.testkit.tls.TestCertificates;
@@ -160,7 +159,7 @@ class ClusterTlsTest {
   void aNodeWithASelfSignedCertificateIsRejected() throws Exception {
     Path files = Files.createDirectories(directory.resolve("selfmade"));
     ca.writeCa(files.resolve("ca.pem"));
-    SelfSigned.writeTo(files);
+    TestCertificates.selfSigned().writeTo(files);
     try (ClusterNode node = ClusterNode.start(files)) {
       expectRejection(node, "its certificate is not accepted here: unable to find valid");
     }

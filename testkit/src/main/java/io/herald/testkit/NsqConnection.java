@@ -3,7 +3,10 @@ package io.herald.testkit;
 import static java.nio.charset.StandardCharsets.US_ASCII;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.io.BufferedInputStream;
 import java.io.Closeable;
+import java.io.DataInputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -12,7 +15,6 @@ import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Queue;
@@ -22,8 +24,8 @@ import java.util.zip.DeflaterOutputStream;
 import java.util.zip.Inflater;
 import java.util.zip.InflaterInputStream;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
 import org.xerial.snappy.SnappyFramedInputStream;
 import org.xerial.snappy.SnappyFramedOutputStream;
 
@@ -201,21 +203,26 @@ public final class NsqConnection implements Closeable {
    * the broker's rejection may also appear as a closed connection.
    */
   public void upgradeTls(SSLContext context) throws IOException {
-    InetSocketAddress remote = (InetSocketAddress) socket.getRemoteSocketAddress();
-    SSLEngine engine = context.createSSLEngine(remote.getHostString(), remote.getPort());
-    SSLParameters parameters = engine.getSSLParameters();
+    SSLParameters parameters = new SSLParameters();
     parameters.setEndpointIdentificationAlgorithm("HTTPS");
-    engine.setSSLParameters(parameters);
-    upgradeTls(engine);
+    String host = ((InetSocketAddress) socket.getRemoteSocketAddress()).getHostString();
+    upgradeTls(context, host, parameters);
   }
 
-  /** Upgrades to TLS with the caller's engine, which may specify protocols and ciphers. */
-  public void upgradeTls(SSLEngine engine) throws IOException {
-    engine.setUseClientMode(true);
-    TlsStreams layer = new TlsStreams(engine, reader.rest(), out);
+  /** Upgrades to TLS with the caller's protocols or server names, and does not verify the host. */
+  public void upgradeTls(SSLContext context, SSLParameters parameters) throws IOException {
+    upgradeTls(context, null, parameters);
+  }
+
+  private void upgradeTls(SSLContext context, String host, SSLParameters parameters)
+      throws IOException {
+    Socket below = new StreamSocket(reader.rest(), out, socket.getPort());
+    var layer =
+        (SSLSocket) context.getSocketFactory().createSocket(below, host, below.getPort(), true);
+    layer.setSSLParameters(parameters);
     socket.setSoTimeout((int) Await.scaled(readTimeout).toMillis());
-    layer.handshake();
-    upgrade(layer.input(), layer.output());
+    layer.startHandshake();
+    upgrade(layer.getInputStream(), layer.getOutputStream());
   }
 
   /** Switches to snappy compression and waits for the compressed OK. */
@@ -349,13 +356,11 @@ public final class NsqConnection implements Closeable {
   private static final class WholeChunks extends InputStream {
     private static final int HEADER = 4;
 
-    private final InputStream in;
-    private byte[] chunk = new byte[128 * 1024];
-    private int received;
-    private int given;
+    private final DataInputStream in;
+    private int left; // of the current chunk
 
     WholeChunks(InputStream in) {
-      this.in = in;
+      this.in = new DataInputStream(new BufferedInputStream(in));
     }
 
     @Override
@@ -366,48 +371,32 @@ public final class NsqConnection implements Closeable {
 
     @Override
     public int read(byte[] target, int at, int length) throws IOException {
-      if (given == 0 && !receive()) {
+      if (left == 0 && !receive()) {
         return -1;
       }
-      int count = Math.min(length, received - given);
-      System.arraycopy(chunk, given, target, at, count);
-      given += count;
-      if (given == received) {
-        given = 0;
-        received = 0;
-      }
+      int count = in.readNBytes(target, at, Math.min(length, left));
+      left -= count;
       return count;
     }
 
     @Override
     public int available() {
-      return given == 0 ? 0 : received - given;
+      return left;
     }
 
-    /** Completes the chunk; false at the end of the stream. */
+    /** Buffers the next chunk; false at the end of the stream. */
     private boolean receive() throws IOException {
-      while (received < size()) {
-        int count = in.read(chunk, received, size() - received);
-        if (count < 0) {
-          return false;
-        }
-        received += count;
+      in.mark(HEADER + (1 << 24));
+      try {
+        int size = Integer.reverseBytes(in.readInt()) >>> Byte.SIZE;
+        in.readFully(new byte[size]);
+        left = HEADER + size;
+        return true;
+      } catch (EOFException end) {
+        return false;
+      } finally {
+        in.reset();
       }
-      return true;
-    }
-
-    private int size() {
-      if (received < HEADER) {
-        return HEADER;
-      }
-      int data =
-          Byte.toUnsignedInt(chunk[1])
-              | Byte.toUnsignedInt(chunk[2]) << 8
-              | Byte.toUnsignedInt(chunk[3]) << 16;
-      if (HEADER + data > chunk.length) {
-        chunk = Arrays.copyOf(chunk, HEADER + data);
-      }
-      return HEADER + data;
     }
   }
 }

@@ -20,15 +20,23 @@ public record ProcessUsage(long pid) {
    */
   private static final long TICK_MILLIS = 10;
 
-  private static final String OPEN_FILES = "Max open files";
   private static final int UTIME_FIELD = 11;
-  private static final int STIME_FIELD = 12;
+  private static final int CUTIME_FIELD = 13;
 
   /** CPU time used since the process started, user and system. */
   public Duration cpu() {
+    return userAndSystemTime(UTIME_FIELD);
+  }
+
+  /** CPU time of the children whose end the process has waited for. */
+  public Duration childrenCpu() {
+    return userAndSystemTime(CUTIME_FIELD);
+  }
+
+  private Duration userAndSystemTime(int userField) {
     String stat = contents("stat");
     String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-    long ticks = Long.parseLong(fields[UTIME_FIELD]) + Long.parseLong(fields[STIME_FIELD]);
+    long ticks = Long.parseLong(fields[userField]) + Long.parseLong(fields[userField + 1]);
     return Duration.ofMillis(ticks * TICK_MILLIS);
   }
 
@@ -62,17 +70,6 @@ public record ProcessUsage(long pid) {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  /** The soft limit on open files, sockets and pipes. */
-  public long openFilesMax() {
-    return contents("limits")
-        .lines()
-        .filter(line -> line.startsWith(OPEN_FILES))
-        .map(line -> line.substring(OPEN_FILES.length()).strip().split(" ", 2)[0])
-        .mapToLong(soft -> soft.equals("unlimited") ? Long.MAX_VALUE : Long.parseLong(soft))
-        .findFirst()
-        .orElseThrow();
   }
 
   private String contents(String name) {

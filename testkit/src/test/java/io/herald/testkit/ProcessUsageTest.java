@@ -76,15 +76,4 @@ class ProcessUsageTest {
       shell.destroy();
     }
   }
-
-  @Test
-  void theOpenFileLimitIsTheSoftLimit() throws Exception {
-    Process shell = new ProcessBuilder("sh", "-c", "ulimit -Sn 123 && read line").start();
-    try {
-      ProcessUsage limited = new ProcessUsage(shell.pid());
-      Await.until("the shell has its limit", limited::openFilesMax, files -> files == 123);
-    } finally {
-      shell.destroy();
-    }
-  }
 }

@@ -26,6 +26,7 @@ import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLParameters;
 import javax.net.ssl.SSLPeerUnverifiedException;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManager;
@@ -65,9 +66,7 @@ class TlsConnectionTest {
             .toString();
     Future<String> peer = serving.submit(echo(3));
     try (NsqConnection connection = connect()) {
-      SSLEngine engine = CA.clientContext().createSSLEngine();
-      engine.setEnabledProtocols(new String[] {protocol});
-      connection.upgradeTls(engine);
+      connection.upgradeTls(CA.clientContext(), new SSLParameters(null, new String[] {protocol}));
       for (String body : new String[] {"x", large, "0".repeat(16_384)}) {
         connection.send(CommandBytes.withBody("PUB t", body.getBytes(UTF_8)));
         assertThat(connection.read().text()).isEqualTo("PUB t " + body);
@@ -120,14 +119,12 @@ class TlsConnectionTest {
         serving.submit(
             () -> {
               Socket socket = broker.accept();
-              SSLEngine engine = serverContext().createSSLEngine();
-              engine.setUseClientMode(false);
               Dribble dribble = new Dribble(socket.getOutputStream(), bytes);
-              TlsStreams layer = new TlsStreams(engine, socket.getInputStream(), dribble);
-              layer.handshake();
-              FakeBroker.respond(layer.output(), "OK");
+              Socket below = new StreamSocket(socket.getInputStream(), dribble, socket.getPort());
+              Socket layer = serverContext().getSocketFactory().createSocket(below, null, true);
+              FakeBroker.respond(layer.getOutputStream(), "OK");
               dribble.byteByByte = true;
-              FakeBroker.respond(layer.output(), "all of it");
+              FakeBroker.respond(layer.getOutputStream(), "all of it");
               return null;
             });
     try (NsqConnection connection = connect()) {

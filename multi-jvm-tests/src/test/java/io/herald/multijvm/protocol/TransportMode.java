@@ -10,7 +10,7 @@ import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 
 /** The TLS and compression layers that a client can negotiate. */
 enum TransportMode {
@@ -97,9 +97,7 @@ enum TransportMode {
 
   private void upgrade(NsqConnection connection, SSLContext context) throws IOException {
     if (isTls()) {
-      SSLEngine engine = context.createSSLEngine();
-      engine.setEnabledProtocols(new String[] {protocol});
-      connection.upgradeTls(engine);
+      connection.upgradeTls(context, new SSLParameters(null, new String[] {protocol}));
     }
     if (isSnappy()) {
       connection.upgradeSnappy();

@@ -28,7 +28,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import javax.net.ssl.SNIServerName;
-import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import javax.net.ssl.StandardConstants;
 import org.junit.jupiter.api.AfterAll;
@@ -174,15 +173,12 @@ class TransportTest {
   @ParameterizedTest
   @ValueSource(strings = {"TLSv1.2", "TLSv1.3"})
   void aClientMayRequestAHostWithAnUnderscore(String protocol) throws Exception {
-    SSLEngine engine = authority.clientContext().createSSLEngine();
-    SSLParameters parameters = engine.getSSLParameters();
-    parameters.setProtocols(new String[] {protocol});
+    SSLParameters parameters = new SSLParameters(null, new String[] {protocol});
     byte[] name = "my_nsqd_1".getBytes(US_ASCII);
     parameters.setServerNames(List.of(new SNIServerName(StandardConstants.SNI_HOST_NAME, name) {}));
-    engine.setSSLParameters(parameters);
     try (NsqConnection connection = NsqConnection.open(node.tcp())) {
       connection.identify(TransportMode.MUTUAL_TLS.identify());
-      connection.upgradeTls(engine);
+      connection.upgradeTls(authority.clientContext(), parameters);
       connection.pub("underscore", "x");
     }
   }

@@ -70,6 +70,14 @@ public final class TestCertificates {
     return new TestCertificates(commonName, kind);
   }
 
+  /** A new key with a self-signed certificate that names no host. */
+  public static TestIdentity selfSigned() {
+    TestCertificates own = create("selfmade");
+    Instant yesterday = Instant.now().minus(Duration.ofDays(1));
+    X509Certificate certificate = own.signed(own.builder(own.name, own.pair, yesterday, VALIDITY));
+    return new TestIdentity(own.pair, List.of(certificate));
+  }
+
   /**
    * A new key with a certificate for 127.0.0.1, localhost and any other hosts, valid from yesterday
    * for 30 days.
