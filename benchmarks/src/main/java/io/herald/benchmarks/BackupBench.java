@@ -15,15 +15,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.ToDoubleFunction;
-import java.util.stream.Stream;
+import java.util.stream.IntStream;
 
 /**
  * {@code herald bench --backup}: measures a continuous backup to MinIO. It starts all processes
@@ -100,20 +96,13 @@ final class BackupBench {
     }
   }
 
-  private static void createTopic(BackupSite site, String topic, int partitions) throws Exception {
-    site.change("/topic/create?topic=" + topic + "&partition_num=" + partitions);
-    site.change("/channel/create?topic=" + topic + "&channel=c");
-  }
-
   /** The age of the newest point and the growth of the bucket, at a fixed rate with a consumer. */
   private void age(BackupSite site) throws Exception {
-    createTopic(site, "logs", 1);
+    site.createTopic("logs", "&partition_num=1");
     try (var load = new Load()) {
       long periodNanos = CONNECTIONS * BATCH_LINES * 1_000_000_000L / LINES_PER_SECOND;
-      for (int n = 0; n < CONNECTIONS; n++) {
-        load.publish(site.nodes.get(n % site.nodes.size()), "logs", periodNanos);
-      }
-      load.consume(site.nodes.get(2), "logs");
+      load.publish(site, "logs", CONNECTIONS, periodNanos);
+      load.clients.start(() -> load.consume(site.nodes.get(2), "logs"));
       Stored first = site.awaitPoints(2);
       long start = System.nanoTime();
       long lines = load.lines.get();
@@ -173,13 +162,11 @@ final class BackupBench {
   private Round round(BackupSite site, String label, boolean follows) throws Exception {
     String topic = "peak-" + System.nanoTime();
     site.setFollowing(follows);
-    createTopic(site, topic, site.nodes.size());
+    site.createTopic(topic, "&partition_num=" + site.nodes.size());
     Duration interval = Duration.ofMillis((long) (INTERVAL.toMillis() * scale));
     Round round;
     try (var load = new Load()) {
-      for (int n = 0; n < CONNECTIONS; n++) {
-        load.publish(site.nodes.get(n % site.nodes.size()), topic, 0);
-      }
+      load.publish(site, topic, CONNECTIONS, 0);
       Await.pass(interval);
       round = measure(site, load, interval.multipliedBy(2));
       print(
@@ -242,32 +229,27 @@ final class BackupBench {
   }
 
   private void withBusyTopic(BackupSite site, String endpoint, int idleTopics) throws Exception {
-    createTopic(site, "busy", 1);
+    site.createTopic("busy", "&partition_num=1");
     long start = System.nanoTime();
     site.follow(endpoint, "--interval=100ms");
     double seconds = (System.nanoTime() - start) / 1e9;
     print("idle", "%,5d idle topics: the first point took %.0f s", idleTopics, seconds);
     try (var load = new Load()) {
-      load.publish(site.nodes.get(0), "busy", Duration.ofMillis(100).toNanos());
+      load.publish(site, "busy", 1, Duration.ofMillis(100).toNanos());
       measurePoints(site, idleTopics, Math.max(5, (int) (50 * scale)));
     }
   }
 
   private void createIdleTopics(BackupSite site, int count) throws Exception {
-    var next = new AtomicLong();
-    Callable<Void> create =
-        () -> {
-          for (long n = next.getAndIncrement(); n < count; n = next.getAndIncrement()) {
-            site.nodes.get(0).createChannel("idle-" + n, "c");
-            try (NsqConnection publisher = NsqConnection.open(site.nodes.get(0).tcp())) {
-              publisher.pub("idle-" + n, batches.get(0).get(0));
-            }
+    Tasks.forEach(
+        IntStream.range(0, count).mapToObj(n -> "idle-" + n).toList(),
+        32,
+        topic -> {
+          site.nodes.get(0).createChannel(topic, "c");
+          try (NsqConnection publisher = NsqConnection.open(site.nodes.get(0).tcp())) {
+            publisher.pub(topic, batches.get(0).get(0));
           }
-          return null;
-        };
-    try (var load = new Load()) { // closing it waits for the tasks
-      Stream.generate(() -> create).limit(32).forEach(load::start);
-    }
+        });
   }
 
   private static void measurePoints(BackupSite site, int topics, int count) throws Exception {
@@ -305,57 +287,47 @@ final class BackupBench {
     private final AtomicLong lines = new AtomicLong();
     private final AtomicLong bytes = new AtomicLong();
     private final AtomicLong nextBatch = new AtomicLong();
-    private final ExecutorService threads = Executors.newCachedThreadPool();
-    private final List<Future<?>> clients = new ArrayList<>();
+    private final Tasks clients = new Tasks(CONNECTIONS + 1);
     private volatile boolean isClosed;
 
-    void start(Callable<Void> client) {
-      clients.add(threads.submit(client));
+    /** Each connection publishes a batch per period, or as fast as it can if that is 0. */
+    void publish(BackupSite site, String topic, int connections, long periodNanos) {
+      for (int n = 0; n < connections; n++) {
+        Target node = site.nodes.get(n % site.nodes.size());
+        clients.start(() -> publish(node, topic, periodNanos));
+      }
     }
 
-    /** Publishes a batch per period, or as fast as they are acknowledged if that is 0. */
-    void publish(Target node, String topic, long periodNanos) {
-      start(
-          () -> {
-            try (NsqConnection publisher = NsqConnection.open(node.tcp())) {
-              for (long due = System.nanoTime(); !isClosed; due += periodNanos) {
-                LockSupport.parkNanos(due - System.nanoTime());
-                List<byte[]> batch =
-                    batches.get((int) (nextBatch.getAndIncrement() % batches.size()));
-                publisher.mpub(topic, batch);
-                lines.addAndGet(batch.size());
-                bytes.addAndGet(batch.stream().mapToInt(line -> line.length).sum());
-              }
-            }
-            return null;
-          });
+    private void publish(Target node, String topic, long periodNanos) throws IOException {
+      try (NsqConnection publisher = NsqConnection.open(node.tcp())) {
+        for (long due = System.nanoTime(); !isClosed; due += periodNanos) {
+          LockSupport.parkNanos(due - System.nanoTime());
+          List<byte[]> batch = batches.get((int) (nextBatch.getAndIncrement() % batches.size()));
+          publisher.mpub(topic, batch);
+          lines.addAndGet(batch.size());
+          bytes.addAndGet(batch.stream().mapToInt(line -> line.length).sum());
+        }
+      }
     }
 
-    void consume(Target node, String topic) {
-      start(
-          () -> {
-            try (NsqConnection consumer = NsqConnection.open(node.tcp())) {
-              consumer.sub(topic, "c");
-              consumer.rdy(2500);
-              while (!isClosed) {
-                Optional<ReceivedMessage> message = consumer.delivery(Duration.ofSeconds(1));
-                if (message.isPresent()) {
-                  consumer.fin(message.get().id());
-                }
-              }
-            }
-            return null;
-          });
+    void consume(Target node, String topic) throws IOException {
+      try (NsqConnection consumer = NsqConnection.open(node.tcp())) {
+        consumer.sub(topic, "c");
+        consumer.rdy(2500);
+        while (!isClosed) {
+          Optional<ReceivedMessage> message = consumer.delivery(Duration.ofSeconds(1));
+          if (message.isPresent()) {
+            consumer.fin(message.get().id());
+          }
+        }
+      }
     }
 
     @Override
     public void close() throws IOException {
       isClosed = true;
-      threads.shutdown();
-      try {
-        for (Future<?> client : clients) {
-          client.get();
-        }
+      try (clients) {
+        clients.await();
       } catch (ExecutionException | InterruptedException failure) {
         throw new IOException("a client failed: " + failure.getMessage(), failure);
       }

@@ -47,7 +47,7 @@ final class BackupSite extends LocalSite {
   }
 
   Stored stored() throws InterruptedException {
-    List<String> lines = send("GET", metrics, "/metrics").orElse("").lines().toList();
+    List<String> lines = send("GET", metrics + "/metrics", "").orElse("").lines().toList();
     return new Stored(
         metric(lines, "points_total"),
         metric(lines, "written_bytes_total"),

@@ -136,9 +136,7 @@ public final class Bench implements Callable<Integer> {
     }
     if (backupParts != null) {
       new BackupBench(rounds, scale).run(backupParts);
-      return 0;
-    }
-    if (isFeatures) {
+    } else if (isFeatures) {
       new FeatureBench(only, rounds, scale).run(isReplicated ? 3 : 1);
     } else if (isSoak) {
       new SoakBench(isReplicated ? 3 : 1, scale).run();
@@ -155,14 +153,12 @@ public final class Bench implements Callable<Integer> {
   private void printList() {
     if (isFleet) {
       FleetCase.selected(only).forEach(each -> System.out.println(each.name()));
-      return;
-    }
-    if (isFeatures) {
+    } else if (isFeatures) {
       FeatureBench.all().forEach(feature -> System.out.println(feature.name()));
-      return;
-    }
-    for (Workload load : Workload.values()) {
-      System.out.printf("%-12s %s%n", load.word(), load.description());
+    } else {
+      for (Workload load : Workload.values()) {
+        System.out.printf("%-12s %s%n", load.word(), load.description());
+      }
     }
   }
 
@@ -218,13 +214,12 @@ public final class Bench implements Callable<Integer> {
       throws IOException, InterruptedException {
     List<Target> able = new ArrayList<>();
     for (Target target : targets) {
-      workload
-          .skipReason(target)
-          .ifPresentOrElse(
-              why ->
-                  System.out.printf(
-                      "%-10s %-8s skipped: %s%n", workload.word(), target.name(), why),
-              () -> able.add(target));
+      Optional<String> why = workload.skipReason(target);
+      if (why.isPresent()) {
+        System.out.printf("%-10s %-8s skipped: %s%n", workload.word(), target.name(), why.get());
+      } else {
+        able.add(target);
+      }
     }
     return able;
   }

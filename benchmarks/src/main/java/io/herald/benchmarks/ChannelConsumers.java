@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.herald.testkit.CommandBytes;
 import io.herald.testkit.Frame;
-import io.herald.testkit.FrameBuffer;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongFunction;
+import java.util.stream.Stream;
 
 /** The consumers of one channel, which share its receipts and stop together. */
 final class ChannelConsumers {
@@ -48,10 +48,17 @@ final class ChannelConsumers {
   }
 
   /** Connects consumers, each with up to {@code readyCount} messages in flight. */
-  void connect(Target target, int connections, int readyCount) throws IOException {
+  ChannelConsumers connect(Target target, int connections, int readyCount) throws IOException {
     for (int i = 0; i < connections; i++) {
       consumers.add(new Consumer(target, readyCount));
     }
+    return this;
+  }
+
+  /** Consumes beside these publishers, and fails unless each message arrives exactly once. */
+  void consumeAll(LoadConnection... publishers) throws IOException {
+    LoadLoop.serve(Stream.concat(consumers.stream(), Stream.of(publishers)).toList());
+    receipts.verify();
   }
 
   Receipts receipts() {
@@ -82,7 +89,7 @@ final class ChannelConsumers {
    *   FIN:      "FIN " id "\n"
    * </pre>
    */
-  private final class Consumer extends LoadConnection {
+  private final class Consumer extends FrameConnection {
     private static final int ATTEMPTS_AT = 8;
     private static final int ID_AT = 10;
     private static final int BODY_AT = 26;
@@ -130,7 +137,6 @@ final class ChannelConsumers {
 
     @Override
     int received() throws IOException {
-      FrameBuffer frames = frames();
       ByteBuffer in = frames.bytes();
       ByteBuffer finishes = out();
       int count = 0;

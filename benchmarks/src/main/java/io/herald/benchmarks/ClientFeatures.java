@@ -95,8 +95,7 @@ final class ClientFeatures {
   private static void cancel(Trial trial) throws Exception {
     trial.setReminders();
     try (Producer producer = Producer.to(broker(trial))) {
-      trial.measure(
-          () -> Trial.concurrently(trial.count, n -> producer.cancel(trial.topic, "k" + n)));
+      trial.measure(() -> Tasks.times(trial.count, n -> producer.cancel(trial.topic, "k" + n)));
     }
     trial.expectReminders("canceled");
   }
@@ -111,7 +110,7 @@ final class ClientFeatures {
    * @param handler returns whether it has ended the message
    */
   private static void measureConsuming(
-      Trial trial, ClientSettings settings, Predicate<Message> handler, Trial.Work awaitNode)
+      Trial trial, ClientSettings settings, Predicate<Message> handler, Tasks.Work awaitNode)
       throws Exception {
     trial.fill();
     Receipts receipts = new Receipts(trial.count, false);

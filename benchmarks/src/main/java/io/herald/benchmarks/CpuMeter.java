@@ -1,5 +1,6 @@
 package io.herald.benchmarks;
 
+import io.herald.testkit.ProcessUsage;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -14,10 +15,6 @@ import java.util.Map;
  * hundredths of a second. The time of a thread that ends during the measurement is omitted.
  */
 final class CpuMeter {
-  private static final long TICK_NANOS = 10_000_000;
-  private static final int CHILDREN_USER_FIELD = 13;
-  private static final int CHILDREN_SYSTEM_FIELD = 14;
-
   private final List<Long> pids;
   private final Map<Path, Long> before;
   private final long childrenBefore = childrenNanos();
@@ -60,11 +57,7 @@ final class CpuMeter {
     }
   }
 
-  private static long childrenNanos() throws IOException {
-    String stat = Files.readString(Path.of("/proc/self/stat"));
-    String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-    return TICK_NANOS
-        * (Long.parseLong(fields[CHILDREN_USER_FIELD])
-            + Long.parseLong(fields[CHILDREN_SYSTEM_FIELD]));
+  private static long childrenNanos() {
+    return new ProcessUsage(ProcessHandle.current().pid()).childrenCpu().toNanos();
   }
 }

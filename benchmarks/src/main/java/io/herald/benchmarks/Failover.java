@@ -1,9 +1,6 @@
 package io.herald.benchmarks;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import io.herald.testkit.Await;
-import io.herald.testkit.Frame;
 import io.herald.testkit.NsqConnection;
 import io.herald.testkit.ReceivedMessage;
 import java.io.IOException;
@@ -16,9 +13,6 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.Future;
 import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 
@@ -86,12 +80,9 @@ record Failover(List<Target> nodes, Duration time) {
     for (Target leader : nodes) {
       publishers.add(new Publisher(through, leader));
     }
-    ExecutorService threads = Executors.newCachedThreadPool();
-    try {
-      List<Future<?>> runs = new ArrayList<>();
-      publishers.forEach(
-          each -> runs.add(threads.submit(() -> each.run(time.plus(BEFORE_SIGNAL), PAUSE))));
-      publishers.forEach(each -> runs.add(threads.submit(each::consume)));
+    try (Tasks runs = new Tasks(2 * publishers.size())) {
+      publishers.forEach(each -> runs.start(() -> each.run(time.plus(BEFORE_SIGNAL), PAUSE)));
+      publishers.forEach(each -> runs.start(each::consume));
       Await.until("the first deliveries", () -> publishers.stream().allMatch(each -> each.isFed));
       Await.pass(BEFORE_SIGNAL);
       Publisher affected = publishers.get(nodes.indexOf(victim));
@@ -100,11 +91,7 @@ record Failover(List<Target> nodes, Duration time) {
             name + " stopped leading its topic before the signal was sent; try again");
       }
       LocalSite.signal(signal, victim.pid().orElseThrow());
-      for (Future<?> run : runs) {
-        run.get();
-      }
-    } finally {
-      threads.shutdownNow();
+      runs.await();
     }
     for (Publisher publisher : publishers) {
       publisher.report(", between deliveries %d ms".formatted(publisher.deliveryGap / 1_000_000));
@@ -149,11 +136,7 @@ record Failover(List<Target> nodes, Duration time) {
         try (NsqConnection connection = NsqConnection.open(through.tcp()).readTimeout(LIMIT)) {
           while (last - begun < time.toNanos()) {
             long sent = System.nanoTime();
-            connection.send(command());
-            Frame answer = connection.reply();
-            if (answer.type() != Frame.RESPONSE) {
-              throw new IOException(answer.text());
-            }
+            connection.pub(topic, ByteBuffer.allocate(BODY_BYTES).putInt(acknowledged).array());
             long now = System.nanoTime();
             micros.recordValue((now - sent) / 1000);
             longestGap = Math.max(longestGap, now - last);
@@ -173,14 +156,8 @@ record Failover(List<Target> nodes, Duration time) {
       isDone = true;
     }
 
-    private byte[] command() {
-      byte[] line = ("PUB " + topic + "\n").getBytes(US_ASCII);
-      ByteBuffer all = ByteBuffer.allocate(line.length + Integer.BYTES + BODY_BYTES);
-      return all.put(line).putInt(BODY_BYTES).putInt(acknowledged).array();
-    }
-
     /** Returns once every acknowledged message has been delivered; fails on a timeout. */
-    Void consume() {
+    void consume() {
       lastDelivery = System.nanoTime();
       while (expectsMore()) {
         try (NsqConnection connection = NsqConnection.open(through.tcp())) {
@@ -206,7 +183,6 @@ record Failover(List<Target> nodes, Duration time) {
           LockSupport.parkNanos(PAUSE.toNanos());
         }
       }
-      return null;
     }
 
     private boolean expectsMore() {

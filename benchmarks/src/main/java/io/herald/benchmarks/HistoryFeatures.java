@@ -34,7 +34,7 @@ final class HistoryFeatures {
 
   private HistoryFeatures() {}
 
-  private static void measureRepeated(Trial trial, long messages, Trial.Work work)
+  private static void measureRepeated(Trial trial, long messages, Tasks.Work work)
       throws Exception {
     trial.measure(
         REPEATS * messages,
@@ -48,7 +48,7 @@ final class HistoryFeatures {
   /** {@code filterOf} selects the message with a number. */
   private static Load search(LongFunction<String> filterOf) {
     return trial -> {
-      Trial.run(trial.publisher(Trial.PIPELINED, n -> " header.n=" + n));
+      trial.publish(Trial.PIPELINED, n -> " header.n=" + n);
       String last = filterOf.apply(trial.count - 1);
       measureRepeated(trial, trial.count, () -> Trial.expect(hits(trial, last), 1, "hits"));
     };
@@ -154,12 +154,12 @@ final class HistoryFeatures {
     trial.post("/channel/seek", "&channel=c&to=end&confirm=true", "");
     String oldest = trial.get("/message/search", "&limit=1").at("/messages/0/id").asText();
     long first = Long.parseUnsignedLong(oldest, 16);
-    Trial.NumberedWork lookUp =
+    Tasks.Step<Long> lookUp =
         n -> {
           String id = "&id=%016x".formatted(first + n * 7919 % trial.count);
           String state = trial.get("/message/trace", id).at("/channels/0/state").asText();
           Trial.require(state.equals("skipped"), "a skipped message is " + state);
         };
-    trial.measure(TRACES, () -> Trial.concurrently(TRACES, lookUp));
+    trial.measure(TRACES, () -> Tasks.times(TRACES, lookUp));
   }
 }

@@ -82,7 +82,7 @@ final class HttpFeatures {
       Trial trial, String path, int batch, LongFunction<String> options, Content content)
       throws Exception {
     String target = path + "?topic=" + trial.topic;
-    Trial.concurrently(
+    Tasks.times(
         trial.count / batch,
         n -> trial.send(content.addTo(trial.request(target + options.apply(n)), n * batch)));
   }
@@ -143,14 +143,13 @@ final class HttpFeatures {
   private static void cancelReminders(Trial trial) throws Exception {
     trial.setReminders();
     trial.measure(
-        () ->
-            Trial.concurrently(trial.count, n -> trial.post("/message/cancel", "&key=k" + n, "")));
+        () -> Tasks.times(trial.count, n -> trial.post("/message/cancel", "&key=k" + n, "")));
     trial.expectReminders("canceled");
   }
 
   /** The schedules are due only in leap years. */
   private static void schedule(Trial trial) throws Exception {
-    Trial.concurrently(
+    Tasks.times(
         trial.count,
         n -> trial.post("/topic/schedule", "&cron=0+0+29+2+*&name=s" + n, LINES.text(n)));
   }
@@ -163,16 +162,14 @@ final class HttpFeatures {
   private static void runSchedules(Trial trial) throws Exception {
     schedule(trial);
     trial.measure(
-        () ->
-            Trial.concurrently(
-                trial.count, n -> trial.post("/topic/schedule/run", "&name=s" + n, "")));
+        () -> Tasks.times(trial.count, n -> trial.post("/topic/schedule/run", "&name=s" + n, "")));
     trial.consume();
   }
 
   private static void stats(Trial trial) throws Exception {
     List<String> others =
         LongStream.range(1, trial.count).mapToObj(n -> trial.otherTopic("-" + n)).toList();
-    LoadGenerator.forEach(others, trial::create);
+    Tasks.forEach(others, Tasks.REQUESTS, trial::create);
     WebRequest request = trial.request("/stats?format=json" + trial.ofAllNodes());
     trial.measure(
         STATS_REQUESTS * trial.count,

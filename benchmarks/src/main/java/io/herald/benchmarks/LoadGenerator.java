@@ -1,21 +1,14 @@
 package io.herald.benchmarks;
 
-import static java.nio.charset.StandardCharsets.US_ASCII;
-
 import com.sun.management.OperatingSystemMXBean;
+import io.herald.testkit.CommandBytes;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.Callable;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
@@ -30,9 +23,6 @@ final class LoadGenerator {
   private static final int READY = 2500;
 
   private static final String CHANNEL = "channel";
-
-  /** How many topics are created, verified or deleted concurrently. */
-  private static final int TOPICS_AT_ONCE = 16;
 
   /** Builds a backlog quickly and in order before the measurement. */
   private static final Publishing AHEAD = new Publishing(1, 200, 8);
@@ -68,83 +58,65 @@ final class LoadGenerator {
   /** Publishes, then verifies outside the measurement that all messages are delivered. */
   Measurement publish(Publishing how) throws Exception {
     target.createChannel(topic, CHANNEL);
-    Measurement published = publishToOneTopic(how);
+    Measurement published = measure(count, publishers(List.of(topic), messages(), how), List.of());
     return checked(published, List.of(consumers(CHANNEL, 1, READY, how.connections() == 1)));
-  }
-
-  private Measurement publishToOneTopic(Publishing how) throws Exception {
-    try (LoadLoop publishers = new LoadLoop(publishers(how))) {
-      return measure(count, List.of(publishers));
-    }
   }
 
   /** Publishes synchronously, with one topic per connection. */
   Measurement publishToTopics(int connections) throws Exception {
     List<LoadPublisher> publishers = new ArrayList<>();
     List<ChannelConsumers> channels = new ArrayList<>();
-    Publishing how = new Publishing(connections, 1, 1);
     long each = Math.max(1, count / connections);
     for (int i = 0; i < connections; i++) {
       String name = topic + "-" + i;
       topics.add(name);
       target.createChannel(name, CHANNEL);
-      publishers.add(new LoadPublisher(target, name, new NumberedMessages(each), how, okTimes));
+      publishers.addAll(
+          publishers(List.of(name), new NumberedMessages(each), new Publishing(1, 1, 1)));
       channels.add(new ChannelConsumers(name, CHANNEL, new Receipts(each, true)));
     }
-    try (LoadLoop loop = new LoadLoop(publishers)) {
-      Measurement published = measure(each * connections, List.of(loop));
-      for (ChannelConsumers channel : channels) {
-        channel.connect(target, 1, READY);
-      }
-      return checked(published, channels);
+    Measurement published = measure(each * connections, publishers, List.of());
+    for (ChannelConsumers channel : channels) {
+      channel.connect(target, 1, READY);
     }
+    return checked(published, channels);
   }
 
   /** Publishes synchronously to many topics in turn, over connections that they share. */
   Measurement publishAcrossTopics(int topicCount, int connections) throws Exception {
     List<String> names = IntStream.range(0, topicCount).mapToObj(i -> topic + "-" + i).toList();
     topics.addAll(names);
-    forEach(names, name -> target.createChannel(name, CHANNEL));
+    Tasks.forEach(names, Tasks.REQUESTS, name -> target.createChannel(name, CHANNEL));
     long each = Math.max(1, count / topicCount);
     NumberedMessages messages = new NumberedMessages(each * topicCount);
-    Publishing how = new Publishing(connections, 1, 1);
-    List<LoadPublisher> publishers = new ArrayList<>();
-    for (int i = 0; i < connections; i++) {
-      publishers.add(new LoadPublisher(target, names, messages, how, okTimes));
-    }
-    try (LoadLoop loop = new LoadLoop(publishers)) {
-      Measurement published = measure(each * topicCount, List.of(loop));
-      forEach(
-          names,
-          name -> {
-            var channel = new ChannelConsumers(name, CHANNEL, Receipts.ofEvery(topicCount, each));
-            channel.connect(target, 1, READY);
-            checked(published, List.of(channel));
-          });
-      return published;
-    }
+    var publishers = publishers(names, messages, new Publishing(connections, 1, 1));
+    Measurement published = measure(each * topicCount, publishers, List.of());
+    Tasks.forEach(
+        names,
+        Tasks.REQUESTS,
+        name -> consumers(name, CHANNEL, Receipts.ofEvery(topicCount, each), 1).consumeAll());
+    return published;
   }
 
   /** Publishes with POST /pub or, if {@code batch} is more than 1, with POST /mpub. */
   Measurement publishOverHttp(int connections, int batch) throws Exception {
     target.createChannel(topic, CHANNEL);
-    NumberedMessages messages = new NumberedMessages(count);
-    try (HttpLoad requests = new HttpLoad(target, topic, connections, batch, messages, okTimes)) {
-      Measurement published = measure(count, List.of(requests));
-      return checked(published, List.of(consumers(CHANNEL, 1, READY, false)));
+    NumberedMessages messages = messages();
+    List<HttpPublisher> publishers = new ArrayList<>();
+    for (int i = 0; i < connections; i++) {
+      publishers.add(new HttpPublisher(target, topic, batch, messages, okTimes));
     }
+    Measurement published = measure(count, publishers, List.of());
+    return checked(published, List.of(consumers(CHANNEL, 1, READY, false)));
   }
 
   /** Consumes messages that were published before the measurement. */
   Measurement drain(int connections, int readyCount) throws Exception {
     target.createChannel(topic, CHANNEL);
-    publishToOneTopic(AHEAD);
+    LoadLoop.serve(publishers(List.of(topic), messages(), AHEAD));
     okTimes.reset();
     ChannelConsumers channel = consumers(CHANNEL, connections, readyCount, connections == 1);
-    try (LoadLoop consumers = new LoadLoop(channel.connections())) {
-      Measurement consumed = measure(count, List.of(consumers));
-      return channel.receipts().verified(consumed);
-    }
+    return measure(count, List.of(), List.of(channel));
   }
 
   /**
@@ -155,20 +127,14 @@ final class LoadGenerator {
     target.createChannel(topic, CHANNEL);
     LogLines lines = new LogLines();
     NumberedMessages messages = new NumberedMessages(count, lines);
-    Measurement published;
-    try (LoadLoop publisher =
-        new LoadLoop(List.of(new LoadPublisher(target, topic, messages, AHEAD, okTimes)))) {
-      published = measure(count, List.of(publisher));
-    }
+    Measurement published = measure(count, publishers(List.of(topic), messages, AHEAD), List.of());
     long diskBytes = Backlog.awaitDiskBytes(target, topic);
     long messageBytes = LongStream.range(0, count).map(lines::length).sum();
     var channel = new ChannelConsumers(topic, CHANNEL, new Receipts(count, true), lines);
     channel.connect(target, 1, READY);
-    try (LoadLoop consumer = new LoadLoop(channel.connections())) {
-      double drained = measure(count, List.of(consumer)).perSecond();
-      Backlog backlog = new Backlog(messageBytes, diskBytes, drained);
-      return channel.receipts().verified(published).withBacklog(backlog);
-    }
+    double drained = measure(count, List.of(), List.of(channel)).perSecond();
+    Backlog backlog = new Backlog(messageBytes, diskBytes, drained);
+    return channel.receipts().verified(published).withBacklog(backlog);
   }
 
   /**
@@ -182,11 +148,7 @@ final class LoadGenerator {
     for (int i = 0; i < channels; i++) {
       consuming.add(consumers(CHANNEL + i, consumers, READY, how.connections() == 1));
     }
-    try (LoadLoop consumerLoop = new LoadLoop(connectionsOf(consuming));
-        LoadLoop publisherLoop = new LoadLoop(publishers(how))) {
-      Measurement measured = measure(count * channels, List.of(consumerLoop, publisherLoop));
-      return verified(measured, consuming);
-    }
+    return measure(count * channels, publishers(List.of(topic), messages(), how), consuming);
   }
 
   /**
@@ -195,13 +157,9 @@ final class LoadGenerator {
    */
   Measurement orderByKey(int keys, int consumers) throws Exception {
     target.createOrderedChannel(topic, CHANNEL, "key");
-    ChannelConsumers channel =
-        new ChannelConsumers(topic, CHANNEL, Receipts.inKeyOrder(count, keys));
-    channel.connect(target, consumers, READY);
-    try (LoadLoop consumerLoop = new LoadLoop(channel.connections());
-        LoadLoop publisherLoop = new LoadLoop(publishers(new Publishing(1, 1, 2000, keys)))) {
-      return channel.receipts().verified(measure(count, List.of(consumerLoop, publisherLoop)));
-    }
+    var channel = consumers(topic, CHANNEL, Receipts.inKeyOrder(count, keys), consumers);
+    Publishing how = new Publishing(1, 1, 2000, keys);
+    return measure(count, publishers(List.of(topic), messages(), how), List.of(channel));
   }
 
   /**
@@ -217,11 +175,9 @@ final class LoadGenerator {
             super.tick(number);
           }
         };
-    ChannelConsumers channel = new ChannelConsumers(topic, CHANNEL, receipts);
-    channel.connect(target, 1, READY);
-    try (LoadLoop deliveries = new LoadLoop(channel.connections());
+    try (LoadLoop deliveries = new LoadLoop(consumers(topic, CHANNEL, receipts, 1).connections());
         LoadLoop answers = new LoadLoop(List.of(publisher))) {
-      return receipts.verified(measure(count, List.of(deliveries, answers, publisher::publish)));
+      return receipts.verified(measure(count, deliveries::run, answers::run, publisher::publish));
     }
   }
 
@@ -236,20 +192,30 @@ final class LoadGenerator {
     }
   }
 
-  private List<LoadPublisher> publishers(Publishing how) throws Exception {
-    NumberedMessages messages = new NumberedMessages(count);
+  private NumberedMessages messages() {
+    return new NumberedMessages(count);
+  }
+
+  /** Publishes message {@code n} to topic {@code n % names.size()}. */
+  private List<LoadPublisher> publishers(
+      List<String> names, NumberedMessages messages, Publishing how) throws IOException {
     List<LoadPublisher> publishers = new ArrayList<>();
     for (int i = 0; i < how.connections(); i++) {
-      publishers.add(new LoadPublisher(target, topic, messages, how, okTimes));
+      publishers.add(
+          new LoadPublisher(target, LoadPublisher.lines(names, how), messages, how, okTimes));
     }
     return publishers;
   }
 
   private ChannelConsumers consumers(
-      String channel, int connections, int readyCount, boolean ordered) throws Exception {
-    ChannelConsumers consumers = new ChannelConsumers(topic, channel, new Receipts(count, ordered));
-    consumers.connect(target, connections, readyCount);
-    return consumers;
+      String channel, int connections, int readyCount, boolean ordered) throws IOException {
+    return new ChannelConsumers(topic, channel, new Receipts(count, ordered))
+        .connect(target, connections, readyCount);
+  }
+
+  private ChannelConsumers consumers(
+      String ofTopic, String channel, Receipts receipts, int connections) throws IOException {
+    return new ChannelConsumers(ofTopic, channel, receipts).connect(target, connections, READY);
   }
 
   private static List<LoadConnection> connectionsOf(List<ChannelConsumers> channels) {
@@ -260,10 +226,8 @@ final class LoadGenerator {
 
   /** Consumes the published messages to verify that none were lost. */
   private static Measurement checked(Measurement published, List<ChannelConsumers> channels)
-      throws Exception {
-    try (LoadLoop consumers = new LoadLoop(connectionsOf(channels))) {
-      consumers.call();
-    }
+      throws IOException {
+    LoadLoop.serve(connectionsOf(channels));
     return verified(published, channels);
   }
 
@@ -275,13 +239,22 @@ final class LoadGenerator {
     return verified;
   }
 
+  /** Runs the publishers and the consumers, either of which may be absent, at the same time. */
+  private Measurement measure(
+      long messages, List<? extends LoadConnection> publishers, List<ChannelConsumers> channels)
+      throws Exception {
+    try (LoadLoop consuming = new LoadLoop(connectionsOf(channels));
+        LoadLoop publishing = new LoadLoop(publishers)) {
+      return verified(measure(messages, consuming::run, publishing::run), channels);
+    }
+  }
+
   /** Runs each worker on its own thread until all have finished. */
-  private Measurement measure(long messages, List<Callable<Void>> workers)
-      throws InterruptedException, ExecutionException {
+  private Measurement measure(long messages, Tasks.Work... workers) throws Exception {
     double cpuBefore = target.cpuSeconds();
     double generatorCpuBefore = generatorCpuSeconds();
     long start = System.nanoTime();
-    run(workers, workers.size());
+    Tasks.forEach(List.of(workers), workers.length, Tasks.Work::run);
     return new Measurement(
         messages,
         (System.nanoTime() - start) / 1e9,
@@ -302,39 +275,8 @@ final class LoadGenerator {
         / 1e9;
   }
 
-  static void run(List<Callable<Void>> workers, int threadCount)
-      throws InterruptedException, ExecutionException {
-    ExecutorService threads = Executors.newFixedThreadPool(threadCount);
-    try {
-      ExecutorCompletionService<Void> ended = new ExecutorCompletionService<>(threads);
-      workers.forEach(ended::submit);
-      for (int i = 0; i < workers.size(); i++) {
-        ended.take().get();
-      }
-    } finally {
-      threads.shutdownNow();
-    }
-  }
-
   void deleteTopics() throws Exception {
-    forEach(topics, target::deleteTopic);
-  }
-
-  interface TopicStep {
-    void run(String topic) throws Exception;
-  }
-
-  static void forEach(Collection<String> names, TopicStep step)
-      throws InterruptedException, ExecutionException {
-    List<Callable<Void>> steps = new ArrayList<>();
-    for (String name : names) {
-      steps.add(
-          () -> {
-            step.run(name);
-            return null;
-          });
-    }
-    run(steps, TOPICS_AT_ONCE);
+    Tasks.forEach(topics, Tasks.REQUESTS, target::deleteTopic);
   }
 
   /**
@@ -342,11 +284,11 @@ final class LoadGenerator {
    * responses, while {@link #publish} runs on a separate thread. Latency is measured from the
    * scheduled time to avoid coordinated omission.
    */
-  private static final class PacedPublisher extends LoadConnection {
+  private static final class PacedPublisher extends FrameConnection {
     private static final int ANSWER_BYTES = 1024;
     private static final long LEAD_NANOS = 10_000_000;
 
-    private final NumberedMessages messages;
+    private final Bodies bodies = FixedLogLines.INSTANCE;
     private final long count;
     private final long intervalNanos;
     private final ByteBuffer command;
@@ -356,24 +298,21 @@ final class LoadGenerator {
 
     PacedPublisher(Target target, String topic, long count, int perSecond) throws IOException {
       super(target, ANSWER_BYTES, COMMAND_BYTES_MAX);
-      this.messages = new NumberedMessages(count);
       this.count = count;
       this.intervalNanos = 1_000_000_000L / perSecond;
-      byte[] line = ("PUB " + topic + "\n").getBytes(US_ASCII);
-      this.bodyAt = line.length + Integer.BYTES;
-      this.command = ByteBuffer.allocateDirect(bodyAt + NumberedMessages.BODY_BYTES);
-      this.command.put(line).putInt(NumberedMessages.BODY_BYTES);
+      byte[] pub = CommandBytes.pub(topic, new byte[NumberedMessages.BODY_BYTES]);
+      this.bodyAt = pub.length - NumberedMessages.BODY_BYTES;
+      this.command = ByteBuffer.allocateDirect(pub.length).put(pub);
     }
 
     /** Publishes each message when it is due, starting after the consumer has sent RDY. */
-    Void publish() throws IOException {
+    void publish() throws IOException {
       start = System.nanoTime() + LEAD_NANOS;
-      while (!messages.exhausted()) {
-        long number = messages.take(1);
+      for (long number = 0; number < count; number++) {
         for (long late = late(number); late < 0; late = late(number)) {
           LockSupport.parkNanos(-late);
         }
-        messages.write(command.clear().position(bodyAt), number);
+        bodies.write(command.clear().position(bodyAt), number);
         command.clear();
         while (command.hasRemaining()) {
           if (channel().write(command) == 0) {
@@ -381,7 +320,6 @@ final class LoadGenerator {
           }
         }
       }
-      return null;
     }
 
     /** Nanoseconds since message {@code number} was due. */

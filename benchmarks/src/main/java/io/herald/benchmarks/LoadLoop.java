@@ -5,14 +5,13 @@ import java.io.UncheckedIOException;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.Selector;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.function.Predicate;
 
 /**
  * Serves many connections on one thread, because a thread per connection would distort the
  * measurement. Fails after 30 seconds without progress, so that a lost message cannot hang the run.
  */
-final class LoadLoop implements Callable<Void>, AutoCloseable {
+final class LoadLoop implements AutoCloseable {
   private static final long POLL_MILLIS = 1000;
 
   /** Counted in one-second polls, which excludes any time that this process spends suspended. */
@@ -30,22 +29,27 @@ final class LoadLoop implements Callable<Void>, AutoCloseable {
     for (LoadConnection connection : connections) {
       connection.register(selector);
     }
-    run();
+    reachGoal();
+  }
+
+  /** Serves the connections on the calling thread until all are done. */
+  static void serve(List<? extends LoadConnection> connections) throws IOException {
+    try (LoadLoop loop = new LoadLoop(connections)) {
+      loop.run();
+    }
   }
 
   /** Starts all connections and runs until all are done. */
-  @Override
-  public Void call() throws IOException {
+  void run() throws IOException {
     goal = LoadConnection::done;
     for (LoadConnection connection : connections) {
       connection.start();
       connection.flush();
     }
-    run();
-    return null;
+    reachGoal();
   }
 
-  private void run() throws IOException {
+  private void reachGoal() throws IOException {
     unfinished = (int) connections.stream().filter(goal.negate()).count();
     idlePolls = 0;
     while (unfinished > 0) {

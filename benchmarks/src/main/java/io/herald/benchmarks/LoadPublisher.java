@@ -14,7 +14,7 @@ import org.HdrHistogram.Histogram;
  * commands in flight. A window of 1 makes it synchronous. It sends as many commands as the window
  * allows in one write.
  */
-final class LoadPublisher extends LoadConnection {
+final class LoadPublisher extends FrameConnection {
   private static final int ANSWER_BYTES = 4 * 1024;
   private static final int COMMAND_OVERHEAD = 100; // the command line and the size fields
   private static final int WRITE_BYTES = 128 * 1024;
@@ -31,25 +31,10 @@ final class LoadPublisher extends LoadConnection {
   private int oldest;
   private int waiting;
 
-  /** All connections share {@code messages} and {@code okTimes}, which is in nanoseconds. */
-  LoadPublisher(
-      Target target, String topic, NumberedMessages messages, Publishing how, Histogram okTimes)
-      throws IOException {
-    this(target, List.of(topic), messages, how, okTimes);
-  }
-
-  /** Publishes message {@code n} to topic {@code n % topics.size()}. */
-  LoadPublisher(
-      Target target,
-      List<String> topics,
-      NumberedMessages messages,
-      Publishing how,
-      Histogram okTimes)
-      throws IOException {
-    this(target, lines(topics, how), messages, how, okTimes);
-  }
-
-  /** {@code lineOf} returns the line of a command, given the number of its first message. */
+  /**
+   * {@code lineOf} returns the line of a command, given the number of its first message. All
+   * connections share {@code messages} and {@code okTimes}, which is in nanoseconds.
+   */
   LoadPublisher(
       Target target,
       LongFunction<byte[]> lineOf,
@@ -66,7 +51,8 @@ final class LoadPublisher extends LoadConnection {
     this.writtenNanos = new long[how.window()];
   }
 
-  private static LongFunction<byte[]> lines(List<String> topics, Publishing how) {
+  /** The lines that publish message {@code n} to topic {@code n % topics.size()}. */
+  static LongFunction<byte[]> lines(List<String> topics, Publishing how) {
     String command = how.batch() == 1 ? "PUB " : "MPUB ";
     byte[][] lines = new byte[Math.max(1, how.keys()) * topics.size()][];
     for (int i = 0; i < lines.length; i++) {

@@ -6,11 +6,6 @@ import io.herald.testkit.S3Server;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.net.InetSocketAddress;
-import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -27,8 +22,6 @@ import org.apache.commons.io.FileUtils;
 /** New nodes, as processes of {@code ./herald}. */
 class LocalSite implements AutoCloseable {
   private static final Duration LIMIT = Duration.ofMinutes(3);
-  private static final HttpClient HTTP =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
   final List<Target> nodes = new CopyOnWriteArrayList<>();
   final Path directory;
@@ -36,10 +29,6 @@ class LocalSite implements AutoCloseable {
   private final String secret = UUID.randomUUID().toString();
   private final Map<String, Process> processes = new HashMap<>();
   private final Map<String, List<String>> nodeArguments = new HashMap<>();
-
-  interface Experiment {
-    void runIn(Path directory) throws Exception;
-  }
 
   LocalSite(Path directory) throws IOException {
     this.directory = Files.createDirectories(directory);
@@ -49,14 +38,14 @@ class LocalSite implements AutoCloseable {
    * Runs the benchmark of {@code --option} with its files in {@code benchmarks/target}, because
    * /tmp may be in memory. A failure leaves the logs there.
    */
-  static void inNewDirectory(String option, Experiment experiment) throws Exception {
+  static void inNewDirectory(String option, Tasks.Step<Path> experiment) throws Exception {
     Path target = Path.of("benchmarks/target").toAbsolutePath();
     if (!Files.isDirectory(target)) {
       throw new IllegalStateException("--" + option + " must run in the root of the checkout");
     }
     Path work = Files.createTempDirectory(target, option);
     Runtime.getRuntime().addShutdownHook(new Thread(LocalSite::killChildren));
-    experiment.runIn(work);
+    experiment.run(work);
     FileUtils.deleteQuietly(work.toFile());
   }
 
@@ -106,7 +95,7 @@ class LocalSite implements AutoCloseable {
 
   private void awaitReady() throws Exception {
     for (Target node : nodes) {
-      await("a ready node", () -> send("GET", address(node), "/ready").isPresent());
+      await("a ready node", () -> send("GET", address(node) + "/ready", "").isPresent());
     }
   }
 
@@ -157,23 +146,21 @@ class LocalSite implements AutoCloseable {
   }
 
   void change(String path, String body) throws Exception {
-    await(path, () -> send("POST", address(nodes.get(0)), path, body).isPresent());
+    await(path, () -> send("POST", address(nodes.get(0)) + path, body).isPresent());
+  }
+
+  /**
+   * Creates a topic, with further parameters that each begin with an ampersand, and its channel c.
+   */
+  void createTopic(String topic, String more) throws Exception {
+    change("/topic/create?topic=" + topic + more);
+    change("/channel/create?topic=" + topic + "&channel=c");
   }
 
   /** The body of a successful response; otherwise empty. */
-  static Optional<String> send(String method, String address, String path)
-      throws InterruptedException {
-    return send(method, address, path, "");
-  }
-
-  private static Optional<String> send(String method, String address, String path, String body)
-      throws InterruptedException {
-    var request = HttpRequest.newBuilder(URI.create("http://" + address + path)).timeout(LIMIT);
+  static Optional<String> send(String method, String url, String body) throws InterruptedException {
     try {
-      var response =
-          HTTP.send(
-              request.method(method, BodyPublishers.ofString(body)).build(),
-              BodyHandlers.ofString());
+      var response = Target.request(method, url, body);
       return Optional.of(response.body()).filter(any -> response.statusCode() == 200);
     } catch (IOException notYet) {
       return Optional.empty();

@@ -192,15 +192,13 @@ final class Report {
   private String markdown() {
     return TEMPLATE.formatted(
         describe(),
-        table(List.of(Load.values()), broker -> true, this::throughputCell),
-        table(List.of(Load.values()), broker -> broker.group != Group.REPLICATED, this::cpuCell),
-        table(List.of(Load.PSYNC64, Load.PSYNC1), broker -> true, this::latencyCell));
+        table(List.of(Load.values()), broker -> true, this::throughput),
+        table(List.of(Load.values()), broker -> broker.group != Group.REPLICATED, this::cpuMicros),
+        table(List.of(Load.PSYNC64, Load.PSYNC1), broker -> true, this::p99Millis));
   }
 
   private static String table(
-      List<Load> loads,
-      Predicate<Broker> isShown,
-      BiFunction<Broker, Load, Optional<String>> cell) {
+      List<Load> loads, Predicate<Broker> isShown, BiFunction<Broker, Load, Optional<Range>> cell) {
     StringBuilder table = new StringBuilder("| Broker |");
     loads.forEach(load -> table.append(' ').append(load.title).append(" |"));
     table.append("\n|---|").append("---:|".repeat(loads.size())).append('\n');
@@ -213,36 +211,23 @@ final class Report {
       }
       table.append("| ").append(broker.title).append(" |");
       for (Load load : loads) {
-        table.append(' ').append(cell.apply(broker, load).orElse(MISSING)).append(" |");
+        table.append(" " + cell.apply(broker, load).map(Range::toString).orElse(MISSING) + " |");
       }
       table.append('\n');
     }
     return table.toString();
   }
 
-  private Optional<String> throughputCell(Broker broker, Load load) {
-    return throughput(broker, load).map(Range::toString);
-  }
-
-  private Optional<String> cpuCell(Broker broker, Load load) {
-    return range(broker.key(), load.name(), round -> 1e6 * divide(round, "cpuSeconds", "messages"))
-        .map(Range::toString);
-  }
-
-  private Optional<String> latencyCell(Broker broker, Load load) {
-    return range(broker.key(), load.name(), Report::p99Millis).map(Range::toString);
-  }
-
   Optional<Range> throughput(Broker broker, Load load) {
-    return range(broker.key(), load.name(), Report::perSecond);
+    return range(broker, load, round -> divide(round, "messages", "seconds"));
   }
 
-  private static double perSecond(JsonNode round) {
-    return divide(round, "messages", "seconds");
+  private Optional<Range> cpuMicros(Broker broker, Load load) {
+    return range(broker, load, round -> 1e6 * divide(round, "cpuSeconds", "messages"));
   }
 
-  private static double p99Millis(JsonNode round) {
-    return round.path("okP99Micros").asDouble() / 1e3;
+  private Optional<Range> p99Millis(Broker broker, Load load) {
+    return range(broker, load, round -> round.path("okP99Micros").asDouble() / 1e3);
   }
 
   private static double divide(JsonNode round, String dividend, String divisor) {
@@ -250,11 +235,11 @@ final class Report {
   }
 
   /** Empty if the value was not measured, which the JSON records as 0 or not at all. */
-  private Optional<Range> range(String broker, String load, ToDoubleFunction<JsonNode> value) {
+  private Optional<Range> range(Broker broker, Load load, ToDoubleFunction<JsonNode> value) {
     DoubleSummaryStatistics rounds = new DoubleSummaryStatistics();
     for (JsonNode result : results) {
-      if (result.path("load").asText().equalsIgnoreCase(load)) {
-        for (JsonNode round : result.path("brokers").path(broker)) {
+      if (result.path("load").asText().equalsIgnoreCase(load.name())) {
+        for (JsonNode round : result.path("brokers").path(broker.key())) {
           rounds.accept(value.applyAsDouble(round));
         }
       }

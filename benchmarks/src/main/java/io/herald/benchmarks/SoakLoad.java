@@ -96,7 +96,8 @@ final class SoakLoad implements AutoCloseable {
     comeAndGo(step);
     for (Target node : site.nodes) {
       for (String page : PAGES) {
-        site.await(page, () -> LocalSite.send("GET", LocalSite.address(node), page).isPresent());
+        site.await(
+            page, () -> LocalSite.send("GET", LocalSite.address(node) + page, "").isPresent());
       }
     }
     site.await("the jobs of step " + step, unfinished::isEmpty);

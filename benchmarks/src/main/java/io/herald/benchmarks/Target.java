@@ -14,6 +14,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -28,7 +29,9 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
       Pattern.compile("(?:([^=]+)=)?([^:]+):(\\d+)(?:/(\\d+))?(?:@(\\d+))?");
 
   private static final int TOPICS_TRIED = 50;
-  private static final HttpClient HTTP = HttpClient.newHttpClient();
+  private static final HttpClient HTTP =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private static final Duration TIMEOUT = Duration.ofMinutes(3);
   private static final ObjectMapper JSON = new ObjectMapper();
 
   static Target parse(String text) {
@@ -72,18 +75,13 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
   /** Creates a channel with this {@code order-by}; requires Herald and its HTTP port. */
   void createOrderedChannel(String topic, String channel, String key)
       throws IOException, InterruptedException {
-    HttpResponse<String> response = orderBy(topic, channel, key);
-    if (response.statusCode() != HttpURLConnection.HTTP_OK) {
-      throw new IllegalStateException("cannot set order-by: " + response.body());
-    }
+    requireOk(orderBy(topic, channel, key), "set order-by");
   }
 
   private HttpResponse<String> orderBy(String topic, String channel, String key)
       throws IOException, InterruptedException {
     String wanted = "{\"channels\": {\"%s\": {\"order-by\": \"%s\"}}}".formatted(channel, key);
-    return HTTP.send(
-        request("/topic/apply?topic=" + topic).POST(BodyPublishers.ofString(wanted)).build(),
-        BodyHandlers.ofString());
+    return send("POST", "/topic/apply?topic=" + topic, wanted);
   }
 
   /** The response of {@code /stats} for one topic; a missing node without an HTTP port. */
@@ -91,44 +89,50 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     if (httpPort.isEmpty()) {
       return MissingNode.getInstance();
     }
-    HttpRequest stats = request("/stats?format=json&topic=" + topic).build();
-    return JSON.readTree(HTTP.send(stats, BodyHandlers.ofString()).body());
+    return JSON.readTree(send("GET", "/stats?format=json&topic=" + topic, "").body());
   }
 
-  private HttpRequest.Builder request(String path) throws IOException {
-    return HttpRequest.newBuilder(
-        URI.create("http://%s:%d%s".formatted(tcp.getHostString(), http().getPort(), path)));
+  private HttpResponse<String> send(String method, String path, String body)
+      throws IOException, InterruptedException {
+    return request(method, tcp.getHostString() + ":" + http().getPort() + path, body);
+  }
+
+  /** Sends an HTTP request; {@code url} has no scheme. */
+  static HttpResponse<String> request(String method, String url, String body)
+      throws IOException, InterruptedException {
+    var request = HttpRequest.newBuilder(URI.create("http://" + url)).timeout(TIMEOUT);
+    request.method(method, BodyPublishers.ofString(body));
+    return HTTP.send(request.build(), BodyHandlers.ofString());
+  }
+
+  private static void requireOk(HttpResponse<String> response, String action) {
+    if (response.statusCode() != HttpURLConnection.HTTP_OK) {
+      throw new IllegalStateException("cannot " + action + ": " + response.body());
+    }
   }
 
   /** Deletes a topic after a measurement; does nothing if the HTTP port is unknown. */
   void deleteTopic(String topic) throws IOException, InterruptedException {
     if (httpPort.isPresent()) {
-      HTTP.send(
-          request("/topic/delete?topic=" + topic).POST(BodyPublishers.noBody()).build(),
-          BodyHandlers.discarding());
+      send("POST", "/topic/delete?topic=" + topic, "");
     }
   }
 
   void createTopic(String topic) throws IOException, InterruptedException {
-    HttpRequest create =
-        request("/topic/create?topic=" + topic).POST(BodyPublishers.noBody()).build();
-    HttpResponse<String> response = HTTP.send(create, BodyHandlers.ofString());
-    if (response.statusCode() != HttpURLConnection.HTTP_OK) {
-      throw new IllegalStateException("cannot create a topic: " + response.body());
-    }
+    requireOk(send("POST", "/topic/create?topic=" + topic, ""), "create a topic");
   }
 
   /** Whether this cluster node leads the topic. */
   boolean runs(String topic) throws IOException, InterruptedException {
-    HttpRequest stats = request("/stats?format=json&local=true&topic=" + topic).build();
-    return HTTP.send(stats, BodyHandlers.ofString()).body().contains("\"topic_name\"");
+    String path = "/stats?format=json&local=true&topic=" + topic;
+    return send("GET", path, "").body().contains("\"topic_name\"");
   }
 
   /** Creates topics until this cluster node leads one, and returns that one's name. */
-  String newLedTopic(String prefix, TopicCreation creation) throws Exception {
+  String newLedTopic(String prefix, Tasks.Step<String> creation) throws Exception {
     for (int tried = 0; tried < TOPICS_TRIED; tried++) {
       String topic = prefix + System.nanoTime();
-      creation.create(topic);
+      creation.run(topic);
       if (runs(topic)) {
         return topic;
       }
@@ -137,19 +141,13 @@ record Target(String name, InetSocketAddress tcp, Optional<Integer> httpPort, Op
     throw new IllegalStateException(name + " is not being assigned topics; try again in a minute");
   }
 
-  interface TopicCreation {
-    void create(String topic) throws Exception;
-  }
-
   /** The address of the HTTP port; fails if it is unknown. */
   InetSocketAddress http() throws IOException {
-    int port =
-        httpPort.orElseThrow(
-            () ->
-                new IOException(
-                    "this load requires the HTTP port of "
-                        + name
-                        + "; specify the broker as name=host:port/httpPort"));
-    return new InetSocketAddress(tcp.getHostString(), port);
+    if (httpPort.isEmpty()) {
+      throw new IOException(
+          "this load requires the HTTP port of %s; specify the broker as name=host:port/httpPort"
+              .formatted(name));
+    }
+    return new InetSocketAddress(tcp.getHostString(), httpPort.get());
   }
 }

@@ -82,7 +82,7 @@ final class TcpFeatures {
   private static Load publish(String declaration, LongFunction<String> options) {
     return trial -> {
       trial.declare(declaration);
-      trial.measure(() -> Trial.run(trial.publisher(PIPELINED, options)));
+      trial.measure(() -> trial.publish(PIPELINED, options));
       trial.consume();
     };
   }
@@ -95,20 +95,20 @@ final class TcpFeatures {
   private static void replaceReminders(Trial trial) throws Exception {
     trial.setReminders();
     String options = " replace=true at=" + Trial.tomorrowMillis();
-    trial.measure(() -> Trial.run(trial.publisher(PIPELINED, n -> " key=k" + n + options)));
+    trial.measure(() -> trial.publish(PIPELINED, n -> " key=k" + n + options));
     trial.expectReminders("canceled");
   }
 
   private static void cancelReminders(Trial trial) throws Exception {
     trial.setReminders();
-    trial.measure(() -> Trial.run(trial.publisher(PIPELINED, n -> " cancel=true key=k" + n)));
+    trial.measure(() -> trial.publish(PIPELINED, n -> " cancel=true key=k" + n));
     trial.expectReminders("canceled");
   }
 
   private static Load consume(String declaration, LongFunction<String> options) {
     return trial -> {
       trial.declare(declaration);
-      Trial.run(trial.publisher(PIPELINED, options));
+      trial.publish(PIPELINED, options);
       trial.measure(trial::consume);
     };
   }
@@ -121,14 +121,14 @@ final class TcpFeatures {
   /** The limit is low enough to delay the deliveries of four partitions. */
   private static void shareRateLimit(Trial trial) throws Exception {
     trial.declare("{'partitions':4,'channels':{'c':{'rate-limit':'200000'}}}");
-    Trial.run(trial.publisher(BATCHED, n -> " key=k" + n));
+    trial.publish(BATCHED, n -> " key=k" + n);
     trial.measure(trial::consume);
   }
 
   /** Two consumers share the messages by a header; {@code identity} is a format for its value. */
   private static Load filter(String header, String identity) {
     return trial -> {
-      Trial.run(trial.publisher(PIPELINED, n -> " header." + header + "=" + JsonLines.level(n)));
+      trial.publish(PIPELINED, n -> " header." + header + "=" + JsonLines.level(n));
       ChannelConsumers both = trial.consumers();
       both.identifying(identity.formatted("info")).connect(trial.node, 1, READY);
       trial.measure(() -> trial.consume(both.identifying(identity.formatted("error")), READY));
@@ -142,9 +142,11 @@ final class TcpFeatures {
 
   /** The channel stores the outcome of each canceled message, and no two are adjacent. */
   private static void cancelEverySecond(Trial trial) throws Exception {
-    Trial.run(trial.publisher("DPUB", PIPELINED, n -> " 1 key=k" + n, trial.messages()));
+    LoadLoop.serve(
+        List.of(trial.publisher("DPUB", PIPELINED, n -> " 1 key=k" + n, trial.messages())));
     var half = new NumberedMessages(trial.count / 2, Trial.LINES);
-    Trial.run(trial.publisher("PUB", PIPELINED, n -> " cancel=true key=k" + 2 * n, half));
+    LoadLoop.serve(
+        List.of(trial.publisher("PUB", PIPELINED, n -> " cancel=true key=k" + 2 * n, half)));
     ChannelConsumers odd = trial.consumers(trial.topic, Receipts.ofEvery(2, trial.count / 2));
     trial.measure(() -> trial.consume(odd, READY));
     String state = trial.stateOfFirst("k" + (trial.count - 2));

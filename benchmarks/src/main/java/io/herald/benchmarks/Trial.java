@@ -7,6 +7,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.herald.benchmarks.ChannelConsumers.Failure;
 import io.herald.benchmarks.LoadGenerator.Publishing;
+import io.herald.benchmarks.Tasks.Work;
 import io.herald.common.http.WebClient;
 import io.herald.common.http.WebRequest;
 import io.herald.common.http.WebResponse;
@@ -14,9 +15,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongFunction;
 import java.util.stream.Stream;
@@ -33,7 +32,6 @@ final class Trial {
   static final JsonLines LINES = JsonLines.SMALL;
   static final int READY = 2500;
 
-  private static final int CONNECTIONS = 16;
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final WebClient HTTP =
@@ -48,14 +46,6 @@ final class Trial {
   private final List<String> topics = new ArrayList<>(List.of(topic));
   private double micros;
 
-  interface Work {
-    void run() throws Exception;
-  }
-
-  interface NumberedWork {
-    void run(long number) throws Exception;
-  }
-
   private Trial(LocalSite site, long count) {
     this.site = site;
     this.node = site.nodes.get(0);
@@ -69,7 +59,7 @@ final class Trial {
       trial.create(trial.topic);
       feature.load().run(trial);
     } finally {
-      LoadGenerator.forEach(trial.topics, trial.node::deleteTopic);
+      Tasks.forEach(trial.topics, Tasks.REQUESTS, trial.node::deleteTopic);
     }
     require(trial.micros > 0, "nothing was measured");
     return trial.micros;
@@ -128,8 +118,7 @@ final class Trial {
   }
 
   void create(String name) throws Exception {
-    site.change("/topic/create?topic=" + name);
-    site.change("/channel/create?topic=" + name + "&channel=c");
+    site.createTopic(name, "");
   }
 
   /** Applies a topic declaration, in JSON with single quotes. */
@@ -160,22 +149,9 @@ final class Trial {
     return JSON.readTree(send(request.post("text/plain", body.getBytes(UTF_8))));
   }
 
-  /** Does the work for each number below {@code times}, on several connections. */
-  static void concurrently(long times, NumberedWork work) throws Exception {
-    AtomicLong next = new AtomicLong();
-    Callable<Void> worker =
-        () -> {
-          for (long n = next.getAndIncrement(); n < times; n = next.getAndIncrement()) {
-            work.run(n);
-          }
-          return null;
-        };
-    LoadGenerator.run(Collections.nCopies(CONNECTIONS, worker), CONNECTIONS);
-  }
-
-  /** A publisher whose commands have the text of {@code options} after the topic. */
-  LoadPublisher publisher(Publishing how, LongFunction<String> options) throws IOException {
-    return publisher(how.batch() == 1 ? "PUB" : "MPUB", how, options, messages());
+  /** Publishes all messages with commands that have the text of {@code options} after the topic. */
+  void publish(Publishing how, LongFunction<String> options) throws IOException {
+    LoadLoop.serve(List.of(publisher(how.batch() == 1 ? "PUB" : "MPUB", how, options, messages())));
   }
 
   LoadPublisher publisher(
@@ -190,15 +166,9 @@ final class Trial {
     return new NumberedMessages(count, LINES);
   }
 
-  static void run(LoadConnection connection) throws IOException {
-    try (LoadLoop loop = new LoadLoop(List.of(connection))) {
-      loop.call();
-    }
-  }
-
   /** Publishes all messages quickly. */
   void fill() throws IOException {
-    run(publisher(BATCHED, n -> ""));
+    publish(BATCHED, n -> "");
   }
 
   ChannelConsumers consumers() {
@@ -216,13 +186,7 @@ final class Trial {
 
   void consume(ChannelConsumers consumers, int ready, LoadConnection... publishers)
       throws IOException {
-    consumers.connect(node, 1, ready);
-    List<LoadConnection> all = new ArrayList<>(consumers.connections());
-    all.addAll(List.of(publishers));
-    try (LoadLoop loop = new LoadLoop(all)) {
-      loop.call();
-    }
-    consumers.receipts().verify();
+    consumers.connect(node, 1, ready).consumeAll(publishers);
   }
 
   /** Makes dead letters of all waiting messages, and returns when they are stored. */
@@ -266,7 +230,7 @@ final class Trial {
   /** Sets a reminder with the key {@code kN} for each message. */
   void setReminders() throws IOException {
     String at = " at=" + tomorrowMillis();
-    run(publisher(PIPELINED, n -> " key=k" + n + at));
+    publish(PIPELINED, n -> " key=k" + n + at);
   }
 
   static long tomorrowMillis() {
