@@ -36,7 +36,7 @@ final class PipeRun implements AutoCloseable {
   private final Duration statusEvery;
   private volatile Supplier<Pipe.Stats> stats = () -> Pipe.Stats.NONE;
   private final Certificates certificates = new Certificates();
-  private Metrics metrics; // null unless metrics are served
+  private MetricsServer metrics; // null unless metrics are served
 
   /** See {@link Progress} for {@code statusEvery}. */
   PipeRun(PrintStream err, Duration statusEvery) {
@@ -44,8 +44,52 @@ final class PipeRun implements AutoCloseable {
     this.statusEvery = statusEvery;
   }
 
+  /** Serves the counters of pipes and of their metrics outputs to Prometheus. */
   void serveMetrics(HostPort address) throws IOException {
-    metrics = new Metrics(address, () -> stats.get(), certificates);
+    metrics = new MetricsServer(address);
+    metrics.add(expiries());
+    count("received", "Messages received.", Pipe.Stats::received);
+    count("stored", "Messages stored by the output.", Pipe.Stats::stored);
+    count("dropped", "Messages dropped by a step.", Pipe.Stats::dropped);
+    count(
+        "skipped",
+        "Messages left out of an HTTP sample, or not copied to a site that they had passed through.",
+        Pipe.Stats::skipped);
+    count(
+        "retries",
+        "Failed attempts to store a message, which are retried.",
+        Pipe.Stats::failedAttempts);
+    count(
+        "rejected", "Messages rejected permanently, which are not retried.", Pipe.Stats::rejected);
+    show(
+        "newest_timestamp_seconds",
+        "Publish time of the newest stored message; 0 = none yet.",
+        Pipe.Stats::newestNanos);
+    show(
+        "lag_seconds",
+        "Age of the messages that are being stored; 0 = none are waiting.",
+        Pipe.Stats::lagNanos);
+  }
+
+  private void count(String name, String help, ToLongFunction<Pipe.Stats> value) {
+    metrics.counter("herald_pipe_" + name, help, () -> (double) value.applyAsLong(stats.get()));
+  }
+
+  private void show(String name, String help, ToLongFunction<Pipe.Stats> nanos) {
+    metrics.gauge("herald_pipe_" + name, help, () -> nanos.applyAsLong(stats.get()) / 1e9);
+  }
+
+  private Collector expiries() {
+    return GaugeWithCallback.builder()
+        .name("herald_pipe_certificate_expiry_timestamp_seconds")
+        .help("When the first certificate in each certificate or CA file expires, since 1970.")
+        .labelNames("file")
+        .callback(
+            gauge ->
+                certificates.expiries.forEach(
+                    each ->
+                        gauge.call((double) each.at().getEpochSecond(), each.file().toString())))
+        .build();
   }
 
   /** Runs a single pipe; returns 0 if everything was stored, even after SIGINT or SIGTERM. */
@@ -213,73 +257,6 @@ final class PipeRun implements AutoCloseable {
         expiries = CertificateExpiry.byFile(source.get().stream());
         reminders.due(expiries, Instant.now(), nanos).forEach(LOG::warn);
       }
-    }
-  }
-
-  /** Serves the counters of pipes and of their metrics outputs to Prometheus. */
-  private static final class Metrics {
-    private static final double NANOS = 1e9;
-
-    private final Supplier<Pipe.Stats> stats;
-    private final MetricsServer server;
-
-    Metrics(HostPort address, Supplier<Pipe.Stats> stats, Certificates certificates)
-        throws IOException {
-      this.stats = stats;
-      this.server = new MetricsServer(address);
-      addCounters();
-      server.add(expiries(certificates));
-    }
-
-    private void addCounters() {
-      count("received", "Messages received.", Pipe.Stats::received);
-      count("stored", "Messages stored by the output.", Pipe.Stats::stored);
-      count("dropped", "Messages dropped by a step.", Pipe.Stats::dropped);
-      count(
-          "skipped",
-          "Messages left out of an HTTP sample, or not copied to a site that they had passed through.",
-          Pipe.Stats::skipped);
-      count(
-          "retries",
-          "Failed attempts to store a message, which are retried.",
-          Pipe.Stats::failedAttempts);
-      count(
-          "rejected",
-          "Messages rejected permanently, which are not retried.",
-          Pipe.Stats::rejected);
-      show(
-          "newest_timestamp_seconds",
-          "Publish time of the newest stored message; 0 = none yet.",
-          Pipe.Stats::newestNanos);
-      show(
-          "lag_seconds",
-          "Age of the messages that are being stored; 0 = none are waiting.",
-          Pipe.Stats::lagNanos);
-    }
-
-    private void count(String name, String help, ToLongFunction<Pipe.Stats> value) {
-      server.counter("herald_pipe_" + name, help, () -> (double) value.applyAsLong(stats.get()));
-    }
-
-    private void show(String name, String help, ToLongFunction<Pipe.Stats> nanos) {
-      server.gauge("herald_pipe_" + name, help, () -> nanos.applyAsLong(stats.get()) / NANOS);
-    }
-
-    private static Collector expiries(Certificates certificates) {
-      return GaugeWithCallback.builder()
-          .name("herald_pipe_certificate_expiry_timestamp_seconds")
-          .help("When the first certificate in each certificate or CA file expires, since 1970.")
-          .labelNames("file")
-          .callback(
-              gauge ->
-                  certificates.expiries.forEach(
-                      each ->
-                          gauge.call((double) each.at().getEpochSecond(), each.file().toString())))
-          .build();
-    }
-
-    void close() {
-      server.close();
     }
   }
 }

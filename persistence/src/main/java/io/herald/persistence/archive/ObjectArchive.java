@@ -72,20 +72,6 @@ public final class ObjectArchive implements SegmentArchive {
   private final ArchiveProbe probe;
   private final RangeReader.Shared shared;
 
-  private enum Operation {
-    UPLOAD("upload"),
-    READ("read"),
-    COPY("copy"),
-    DELETE("delete"),
-    LIST("list");
-
-    private final String verb;
-
-    Operation(String verb) {
-      this.verb = verb;
-    }
-  }
-
   ObjectArchive(
       ClassicActorSystemProvider system,
       String location,
@@ -181,7 +167,7 @@ public final class ObjectArchive implements SegmentArchive {
 
   @Override
   public CompletionStage<Done> verifyProof(String proof) {
-    return run(requests, Operation.READ, proof.split(" ", -1)[0], () -> probe.verify(proof));
+    return run(requests, "read", proof.split(" ", -1)[0], () -> probe.verify(proof));
   }
 
   @Override
@@ -210,7 +196,7 @@ public final class ObjectArchive implements SegmentArchive {
     CompletableFuture<Uploaded> uploaded =
         bundle(persistenceId)
             .thenCompose(bundle -> uploads.submit(() -> upload(bundle, segment, key)));
-    return reported(Operation.UPLOAD, key, uploaded);
+    return reported("upload", key, uploaded);
   }
 
   private CompletableFuture<LogBundle> bundle(String persistenceId) {
@@ -270,7 +256,7 @@ public final class ObjectArchive implements SegmentArchive {
   @Override
   public CompletionStage<Done> verify(String key, long bytes, String persistenceId) {
     checkKey(key);
-    return run(checks, Operation.READ, key, () -> verify(shared, key, bytes, persistenceId));
+    return run(checks, "read", key, () -> verify(shared, key, bytes, persistenceId));
   }
 
   static Done verify(RangeReader.Shared shared, String key, long bytes, String persistenceId)
@@ -289,7 +275,7 @@ public final class ObjectArchive implements SegmentArchive {
   @Override
   public CompletionStage<Damage> findDamage(String key, Segment segment, String persistenceId) {
     checkKey(key);
-    return run(checks, Operation.READ, key, () -> salvage(key, segment, persistenceId));
+    return run(checks, "read", key, () -> salvage(key, segment, persistenceId));
   }
 
   private Damage salvage(String key, Segment segment, String persistenceId) throws IOException {
@@ -315,7 +301,7 @@ public final class ObjectArchive implements SegmentArchive {
     ObjectStore.Content content = () -> download(key, bytes);
     return run(
         uploads,
-        Operation.COPY,
+        "copy",
         key,
         () -> {
           store.put(newKey, content, Digest.of(content));
@@ -334,7 +320,7 @@ public final class ObjectArchive implements SegmentArchive {
                   new LogBundleReader(system, ranges, persistenceId, fromSequenceNr, toSequenceNr);
               return CompletableFuture.completedFuture(Pair.create(ranges, events));
             },
-            reader -> run(reads, Operation.READ, key, () -> nextChunk(reader, key)),
+            reader -> run(reads, "read", key, () -> nextChunk(reader, key)),
             reader -> {
               reader.first().close();
               return CompletableFuture.completedFuture(Done.getInstance());
@@ -368,7 +354,7 @@ public final class ObjectArchive implements SegmentArchive {
     return records(
         ranges,
         records,
-        copy -> Workers.await(run(checks, Operation.READ, key, copy).toCompletableFuture()));
+        copy -> Workers.await(run(checks, "read", key, copy).toCompletableFuture()));
   }
 
   /** Runs a read with a timeout, and names the object if it fails. */
@@ -408,7 +394,7 @@ public final class ObjectArchive implements SegmentArchive {
     checkKey(key);
     return run(
         requests,
-        Operation.DELETE,
+        "delete",
         key,
         () -> {
           store.delete(key);
@@ -425,7 +411,7 @@ public final class ObjectArchive implements SegmentArchive {
             last ->
                 last.isPresent() && last.get().next().isEmpty()
                     ? CompletableFuture.completedFuture(Optional.empty())
-                    : run(requests, Operation.LIST, prefix, () -> nextPage(prefix, last)))
+                    : run(requests, "list", prefix, () -> nextPage(prefix, last)))
         .mapConcat(objects -> objects);
   }
 
@@ -435,14 +421,12 @@ public final class ObjectArchive implements SegmentArchive {
     return Optional.of(Pair.create(Optional.of(page), page.objects()));
   }
 
-  private <T> CompletionStage<T> run(
-      Workers workers, Operation operation, String key, IoCallable<T> work) {
-    return reported(operation, key, workers.submit(work));
+  private <T> CompletionStage<T> run(Workers workers, String verb, String key, IoCallable<T> work) {
+    return reported(verb, key, workers.submit(work));
   }
 
   /** Turns any failure into an exception that names the object. */
-  private <T> CompletionStage<T> reported(
-      Operation operation, String key, CompletableFuture<T> outcome) {
+  private <T> CompletionStage<T> reported(String verb, String key, CompletableFuture<T> outcome) {
     var result = new CompletableFuture<T>();
     var unused =
         outcome.whenComplete(
@@ -454,8 +438,7 @@ public final class ObjectArchive implements SegmentArchive {
               Throwable cause = Failures.unwrap(failure);
               Kind kind = cause instanceof ArchiveException known ? known.kind() : Kind.UNAVAILABLE;
               String message =
-                  "cannot %s %s/%s: %s"
-                      .formatted(operation.verb, location, key, FileErrors.describe(cause));
+                  "cannot %s %s/%s: %s".formatted(verb, location, key, FileErrors.describe(cause));
               result.completeExceptionally(new ArchiveException(kind, message, cause));
             });
     return result;

@@ -59,22 +59,16 @@ public final class HttpOutput implements Output {
 
   /** Which URLs receive each message. */
   enum Mode {
-    ROUND_ROBIN("round-robin"),
+    ROUND_ROBIN,
     /** Like round-robin, but failed URLs are skipped for a while. */
-    HOSTPOOL("hostpool"),
+    HOSTPOOL,
     /** Like hostpool, but faster URLs are preferred. */
-    EPSILON_GREEDY("epsilon-greedy"),
-    MULTICAST("multicast");
-
-    private final String word;
-
-    Mode(String word) {
-      this.word = word;
-    }
+    EPSILON_GREEDY,
+    MULTICAST;
 
     @Override
     public String toString() {
-      return word;
+      return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
 
