@@ -71,6 +71,7 @@ class NsqadminApiTest {
           exchange.close();
         });
     web.createContext("/channel/seek", NsqadminApiTest::seek);
+    web.createContext("/topic/empty", NsqadminApiTest::echoQuery);
     web.createContext(
         "/stats",
         exchange -> {
@@ -104,6 +105,13 @@ class NsqadminApiTest {
             : "{\"message\": \"timestamp 1 is before the retained range\"}";
     exchange.sendResponseHeaders(isFound ? 200 : 400, answer.length());
     exchange.getResponseBody().write(answer.getBytes(UTF_8));
+    exchange.close();
+  }
+
+  private static void echoQuery(HttpExchange exchange) throws IOException {
+    byte[] answer = ("\"" + exchange.getRequestURI().getQuery() + "\"").getBytes(UTF_8);
+    exchange.sendResponseHeaders(200, answer.length);
+    exchange.getResponseBody().write(answer);
     exchange.close();
   }
 
@@ -431,6 +439,30 @@ class NsqadminApiTest {
       assertThat(moved.body()).contains("\"replayed\":7").contains("\"problems\":[]");
     }
     assertThat(action()).isEqualTo("seek_channel again/ch");
+  }
+
+  /** A node of 1.0 always empties the channels too, and rejects {@code dry_run}. */
+  @ParameterizedTest
+  @CsvSource({
+    "topic=again, topic=again&dry_run=false",
+    "topic=again&channels=true, topic=again&channels=true",
+    "topic=again&node=NSQD, topic=again&node=NSQD&dry_run=false"
+  })
+  void emptyingReachesAllNodesAndSparesChannelsUnlessAsked(String query, String forwarded)
+      throws Exception {
+    node.post("/topic/create?topic=again");
+    try (Socket nsqd =
+        new Socket(
+            InetAddress.getLoopbackAddress(), node.running().lookupTcp().orElseThrow().port())) {
+      register(nsqd, web.getAddress().getPort(), "again");
+      String name = "127.0.0.1:" + web.getAddress().getPort();
+      String body =
+          send("POST", "/do/topic/empty?" + query.replace("NSQD", name), "", "ann").body();
+      assertThat(action()).isEqualTo("empty_topic again/");
+      JsonNode answers = new ObjectMapper().readTree(body).path("answers");
+      assertThat(answers.path(name).asText()).isEqualTo(forwarded.replace("NSQD", name));
+      assertThat(answers).hasSize(2);
+    }
   }
 
   @ParameterizedTest

@@ -110,8 +110,9 @@ public record Changes(Nodes nodes, CounterPoller watch) {
     if (reach == Reach.NONE || (reach == Reach.MESSAGE && query.find("id").isEmpty())) {
       throw new HttpError(404, "NOT_FOUND", "no such endpoint can be forwarded to other nodes");
     }
-    Optional<Node> named = named(call);
-    if (named.isPresent()) { // IDs, offsets and schedules belong to a single independent node
+    // IDs, offsets and schedules belong to one independent node. NSQ's endpoints ignore the name.
+    Optional<Node> named = operation.get().isOwn() ? named(call) : Optional.empty();
+    if (named.isPresent()) {
       return on(List.of(named.get()), call.without("node"));
     }
     return switch (reach) {
@@ -125,8 +126,9 @@ public record Changes(Nodes nodes, CounterPoller watch) {
 
   /** Asked to empty a topic, a node of 1.0 would empty its channels. This makes it refuse. */
   private static Call guarded(Call call) {
-    boolean emptiesTopic = call.path.equals(TopicOperations.EMPTY.path);
-    return emptiesTopic && call.query().find("dry_run").isEmpty()
+    boolean sparesChannels =
+        call.path.equals(TopicOperations.EMPTY.path) && !call.query().isTrue("channels");
+    return sparesChannels && call.query().find("dry_run").isEmpty()
         ? call.with("dry_run", "false")
         : call;
   }
