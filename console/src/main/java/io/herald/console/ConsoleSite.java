@@ -230,9 +230,7 @@ public final class ConsoleSite implements HttpSite {
             .shortBody(request)
             .thenApply(body -> Responses.json(new byte[0]).addHeader(sessions.end(request)));
       default:
-        Sender user =
-            user(request); // authenticate first, so unauthenticated clients cannot fill memory with
-        // bodies
+        Sender user = user(request); // first, so that unknown clients cannot fill the memory
         long bytesMax = path.equals("do/pub") ? MESSAGE_BYTES_MAX : AllNodes.BODY_BYTES_MAX;
         return cluster.withBody(
             user, bytesMax, (sender, body) -> change(sender, first, rest, body));

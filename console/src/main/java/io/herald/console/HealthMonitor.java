@@ -62,17 +62,12 @@ final class HealthMonitor {
         && !user.caller().isLimited()
         && !user.caller().isGuest() // the nodes would reject the check
         && lastCheck.compareAndSet(last, new CheckResult(now, last.unbalanced()))) {
+      String target = MonitorOperations.VERIFY.target("idle=false");
       nodes
           .gather(
               user,
               nodes.heralds(),
-              node ->
-                  nodes.ask(
-                      node,
-                      user.detached(),
-                      "GET",
-                      MonitorOperations.VERIFY.target("idle=false"),
-                      Timeouts.CLIENT_REQUEST))
+              node -> nodes.ask(node, user.detached(), "GET", target, Timeouts.CLIENT_REQUEST))
           .thenAccept(gathered -> lastCheck.set(new CheckResult(now, unbalanced(gathered))));
     }
     return last.unbalanced().stream().filter(user::maySee).toList();

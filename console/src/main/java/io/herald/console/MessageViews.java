@@ -49,6 +49,9 @@ record MessageViews(Nodes nodes) {
   /** The number of keys on a channel's page. */
   private static final int KEYS = 50;
 
+  private static final Comparator<JsonNode> NEWEST_FIRST =
+      Comparator.<JsonNode>comparingLong(it -> it.path("timestamp").asLong()).reversed();
+
   /**
    * Messages of a topic.
    *
@@ -67,7 +70,7 @@ record MessageViews(Nodes nodes) {
               return new Messages(
                   all.stream()
                       .flatMap(each -> each.messages().stream())
-                      .sorted(byTime().reversed())
+                      .sorted(NEWEST_FIRST)
                       .limit(limit)
                       .toList(),
                   all.stream()
@@ -84,18 +87,12 @@ record MessageViews(Nodes nodes) {
         .thenCompose(
             description -> {
               Map<String, Long> nextOffsets = new HashMap<>();
+              boolean isEmpty = true;
               for (JsonNode partition : description.path("partitions")) {
-                nextOffsets.put(
-                    node.name() + "/" + partition.path("partition").asInt(),
-                    partition.path("next_offset").asLong());
+                long next = partition.path("next_offset").asLong();
+                nextOffsets.put(node.name() + "/" + partition.path("partition").asInt(), next);
+                isEmpty &= partition.path("first_offset").asLong() >= next;
               }
-              boolean isEmpty =
-                  description
-                      .path("partitions")
-                      .valueStream()
-                      .allMatch(
-                          it ->
-                              it.path("first_offset").asLong() >= it.path("next_offset").asLong());
               // One request for all partitions, because each request reserves memory.
               String target =
                   MessageOperations.SEARCH.target(named + "&order=newest&limit=" + limit);
@@ -186,10 +183,6 @@ record MessageViews(Nodes nodes) {
 
   private static String host(String address) {
     return address.substring(0, address.lastIndexOf(':'));
-  }
-
-  private static Comparator<JsonNode> byTime() {
-    return Comparator.comparingLong(message -> message.path("timestamp").asLong());
   }
 
   private static List<JsonNode> messages(JsonNode answer, Node node) {
@@ -284,18 +277,15 @@ record MessageViews(Nodes nodes) {
 
   private static Peeked page(String skip, Gathered<JsonNode> gathered) {
     List<String> next = new ArrayList<>();
-    gathered
-        .answers()
-        .forEach((node, answer) -> next.add(node.name() + "/" + answer.path("next").asText()));
-    boolean hasMore =
-        gathered.answers().values().stream().anyMatch(answer -> answer.path("more").asBoolean());
+    boolean hasMore = false;
+    long total = 0;
+    for (Map.Entry<Node, JsonNode> each : gathered.answers().entrySet()) {
+      next.add(each.getKey().name() + "/" + each.getValue().path("next").asText());
+      hasMore |= each.getValue().path("more").asBoolean();
+      total += each.getValue().path("total").asLong();
+    }
+    List<JsonNode> messages = Nodes.elements(gathered, "/messages");
     return new Peeked(
-        skip,
-        gathered.answers().values().stream()
-            .mapToLong(answer -> answer.path("total").asLong())
-            .sum(),
-        Nodes.elements(gathered, "/messages"),
-        hasMore ? String.join(" ", next) : "",
-        gathered.problems());
+        skip, total, messages, hasMore ? String.join(" ", next) : "", gathered.problems());
   }
 }

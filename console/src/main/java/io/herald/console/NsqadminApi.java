@@ -457,11 +457,9 @@ record NsqadminApi(
     if (method.equals("PUT")) {
       users.require(user.request());
       requireValid(option, value);
-    }
-    if (method.equals("PUT")
-        && option.equals(LOOKUPDS)
-        && place.directory() instanceof Upstream upstream) {
-      upstream.moveTo(addresses(value));
+      if (option.equals(LOOKUPDS) && place.directory() instanceof Upstream upstream) {
+        upstream.moveTo(addresses(value));
+      }
     }
     return option.equals(LOOKUPDS)
         ? completedFuture(Responses.json(lookupAddresses()))

@@ -381,10 +381,7 @@ record ConfigureRoutes(
     TopicName topic = exchange.topic();
     Optional<ChannelName> channel =
         exchange.query().find("channel").map(name -> exchange.channel());
-    ConfigChange change = new ConfigChange(channel, Map.of("trace-one-in", oneIn));
-    return broker
-        .change(topic, change)
-        .thenCompose(done -> BrokerException.afterStoring(show(topic, channel, false)));
+    return change(topic, new ConfigChange(channel, Map.of("trace-one-in", oneIn)));
   }
 
   /**

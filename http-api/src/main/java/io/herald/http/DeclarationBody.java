@@ -22,7 +22,6 @@ import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
-import java.util.stream.StreamSupport;
 
 /**
  * The desired state of a topic, as in the body of {@code POST /topic/apply}:
@@ -69,11 +68,6 @@ record DeclarationBody(
     return entries * ENTRY_BYTES + 4L * json.length;
   }
 
-  /** Parses JSON, or rejects it with a message that says what is wrong. */
-  static DeclarationBody read(byte[] json) {
-    return read(parse(json));
-  }
-
   private static JsonNode parse(byte[] json) {
     JsonNode wanted;
     try {
@@ -89,13 +83,14 @@ record DeclarationBody(
     return wanted;
   }
 
-  private static DeclarationBody read(JsonNode wanted) {
+  /** Parses JSON, or rejects it with a message that says what is wrong. */
+  static DeclarationBody read(byte[] json) {
     int partitions = 0;
     boolean isOrdered = false;
     Map<String, String> settings = new TreeMap<>();
     SortedMap<ChannelName, Map<String, String>> channels = new TreeMap<>();
     DeclaredSchedules schedules = DeclaredSchedules.NONE;
-    for (Map.Entry<String, JsonNode> each : wanted.properties()) {
+    for (Map.Entry<String, JsonNode> each : parse(json).properties()) {
       JsonNode value = each.getValue();
       switch (each.getKey()) {
         case PARTITIONS -> partitions = partitions(value);
@@ -148,8 +143,7 @@ record DeclarationBody(
     if (!wanted.isObject()) {
       Stream<String> names =
           wanted.isArray()
-              ? StreamSupport.stream(wanted.spliterator(), false)
-                  .map(name -> text("each name in " + CHANNELS, name))
+              ? wanted.valueStream().map(name -> text("each name in " + CHANNELS, name))
               : Stream.of(wanted.asText("").split(",")).filter(name -> !name.isBlank());
       names.forEach(name -> channels.put(channel(name.strip()), Map.of()));
       return;

@@ -272,21 +272,18 @@ record InspectRoutes(Broker broker, Executor executor, BooleanSupplier hasIndepe
     if (!place.hasDeadLetter() && !channel.mayBeDeadLettered()) {
       return CompletableFuture.completedFuture(place);
     }
+    String notFound = "a limited search of the dead-letter topic did not find it";
     return trails
         .ofMessage(topic, channel.channel(), message)
         .handle(
             (trail, failure) -> {
-              if (failure != null) {
-                return place.withoutDeadLetter(
-                    "reading it failed with " + HttpError.of(failure).code());
+              if (failure == null && trail.isPresent()) {
+                return place.with(TracedDeadLetter.of(trail.get()));
               }
-              return trail
-                  .map(TracedDeadLetter::of)
-                  .map(place::with)
-                  .orElseGet(
-                      () ->
-                          place.withoutDeadLetter(
-                              "a limited search of the dead-letter topic did not find it"));
+              return place.withoutDeadLetter(
+                  failure == null
+                      ? notFound
+                      : "reading it failed with " + HttpError.of(failure).code());
             });
   }
 

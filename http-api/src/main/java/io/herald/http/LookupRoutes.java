@@ -29,7 +29,6 @@ import io.herald.lookup.registry.Directory.TopicResponse;
 import io.herald.lookup.registry.LookupRegistry;
 import io.herald.lookup.registry.PartitionMap;
 import io.herald.lookup.registry.ProducerInfo;
-import io.herald.protocol.message.MessageId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -148,7 +147,7 @@ public final class LookupRoutes extends RouteTable {
   }
 
   private CompletionStage<Object> findPartitions(Exchange exchange, String topic) {
-    int only = (int) exchange.query().number("partition", 0, MessageId.PARTITION_MAX, -1);
+    int only = exchange.query().number("partition", -1);
     return lookup
         .partitionMap(topic, isToPublish(exchange))
         .thenApply(

@@ -31,16 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
 
-/**
- * {@code GET /metrics}, see {@link io.herald.http.metrics}. Parameters:
- *
- * <ul>
- *   <li>{@code topic}, {@code channel}: filters, as for /stats
- *   <li>{@code topics}: only topics whose whole names match this regular expression
- *   <li>{@code detail}: a {@link MetricsDetail}; defaults to {@code --metrics-detail}
- *   <li>{@code format=nsq_exporter}: use the metric names of nsq_exporter
- * </ul>
- */
+/** {@code GET /metrics}, see {@link io.herald.http.metrics}. */
 record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail) {
 
   /**
@@ -125,14 +116,8 @@ record MetricsRoute(Broker broker, NodeMetrics node, MetricsDetail defaultDetail
     if (format.isPresent() && !format.get().equals("nsq_exporter")) {
       throw HttpError.invalid("format: the only valid value is 'nsq_exporter'");
     }
-    Detail detail =
-        switch (query.find("detail").orElse(defaultDetail.name().toLowerCase(Locale.ROOT))) {
-          case "channels" -> Detail.CHANNELS;
-          case "topics" -> Detail.TOPICS;
-          case "totals" -> Detail.TOTALS;
-          default -> throw HttpError.invalid("detail: must be channels, topics or totals");
-        };
-    return format.isPresent() ? Detail.NSQ_EXPORTER : detail;
+    String name = query.find("detail").isPresent() ? query.either("detail") : defaultDetail.name();
+    return format.isPresent() ? Detail.NSQ_EXPORTER : Detail.valueOf(name.toUpperCase(Locale.ROOT));
   }
 
   private static Predicate<TopicName> filter(QueryParameters query) {

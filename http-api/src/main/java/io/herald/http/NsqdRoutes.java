@@ -222,10 +222,8 @@ public final class NsqdRoutes implements HttpSite {
     if (exchange.query().isTrue("dry_run")) {
       throw HttpError.invalid("dry_run: must be false; see /topic/undo");
     }
-    if (exchange.query().isTrue("channels")) {
-      return broker.change(topic, new EmptyTopic());
-    }
-    return broker.change(topic, new DropHeld());
+    return broker.change(
+        topic, exchange.query().isTrue("channels") ? new EmptyTopic() : new DropHeld());
   }
 
   private void addNodeAdminTo(RouteTable routes, NodeStatus status, ConfigRoutes config) {

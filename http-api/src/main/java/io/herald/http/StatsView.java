@@ -100,9 +100,7 @@ record StatsView(
 
   /** The selected topics that cannot be read. */
   List<UnreadableTopic> unreadable() {
-    return stats
-        .unreadable(name -> (topic.isEmpty() || topic.equals(name)) && caller.mayUse(name))
-        .stream()
+    return stats.unreadable(this::selects).stream()
         .map(each -> caller.isLimited() ? each.withoutDetails() : each)
         .toList();
   }
@@ -281,10 +279,8 @@ record StatsView(
       writeLatency("e2e_processing_latency", topic.latency());
       json.writeNumberField("partitions", topic.partitionCount()); // not in nsqd
       write(topic, STORED_BYTES, DISK_BYTES, ARCHIVED_BYTES);
-      if (topic.totalPartitions() > 0) {
-        json.writeNumberField("total_partitions", topic.totalPartitions());
-      }
-      writeInherited(topic.inherited(messages));
+      writeIfPositive("total_partitions", topic.totalPartitions());
+      writeIfPositive(INHERITED.field(), topic.inherited(messages));
       if (topic.ordered()) {
         json.writeBooleanField("ordered", true);
       }
@@ -301,7 +297,7 @@ record StatsView(
           Count.BACKEND_DEPTH.field(), Math.max(0, channel.backendDepth() - blocked));
       write(channel, IN_FLIGHT, DEFERRED);
       json.writeNumberField(MESSAGES.field(), messages);
-      writeDeliveries(channel);
+      writeUnlessZero(channel, ZONE_LOCAL, REGION_LOCAL, GLOBAL); // as in the next nsqd release
       for (Count count : CHANNEL_COUNTERS) {
         write(channel, count);
       }
@@ -313,15 +309,15 @@ record StatsView(
       json.writeBooleanField("paused", channel.paused());
       writeLatency("e2e_processing_latency", channel.latency());
       writeChannelExtensions(topic, channel, blocked);
-      writeInherited(channel.inherited(messages));
+      writeIfPositive(INHERITED.field(), channel.inherited(messages));
       if (topic.totalPartitions() > 0 && !clients.isEmpty()) {
         json.writeObjectField(ChannelPart.CLIENT_IDS, clients.keySet());
       }
     }
 
-    private void writeInherited(long messages) throws IOException {
-      if (messages > 0) {
-        json.writeNumberField(INHERITED.field(), messages);
+    private void writeIfPositive(String name, long value) throws IOException {
+      if (value > 0) {
+        json.writeNumberField(name, value);
       }
     }
 
@@ -333,15 +329,8 @@ record StatsView(
       if (channel.hasOverflow()) {
         json.writeNumberField(Count.OVERFLOW_DEPTH.field(), channel.overflowDepth());
       }
-      if (blocked > 0) {
-        json.writeNumberField(BLOCKED_DEPTH.field(), blocked);
-      }
-      if (channel.value(GAVE_UP_AT) > 0) {
-        write(channel, GAVE_UP_AT);
-      }
-      if (channel.value(EXPIRES) > 0) {
-        write(channel, EXPIRES);
-      }
+      writeIfPositive(BLOCKED_DEPTH.field(), blocked);
+      writeUnlessZero(channel, GAVE_UP_AT, EXPIRES);
       LatencyWindow.Summary delays = channel.finishDelays.read(NodeClock.monotonicNanos());
       if (delays.count() > 0) {
         writeLatency("finish_delay", delays);
@@ -441,11 +430,10 @@ record StatsView(
       json.writeBooleanField("tls_negotiated_protocol_is_mutual", transport.mutual());
     }
 
-    /** Writes the delivery counts as the next nsqd release does, omitting zero counts. */
-    private void writeDeliveries(ChannelStats channel) throws IOException {
-      for (Count deliveries : List.of(ZONE_LOCAL, REGION_LOCAL, GLOBAL)) {
-        if (channel.value(deliveries) > 0) {
-          write(channel, deliveries);
+    private void writeUnlessZero(ChannelStats channel, Count... counts) throws IOException {
+      for (Count count : counts) {
+        if (channel.value(count) > 0) {
+          write(channel, count);
         }
       }
     }
@@ -576,11 +564,7 @@ record StatsView(
     }
 
     private void writeProducers(List<ClientStats> producers) {
-      if (producers.isEmpty()) {
-        line("\nProducers: None");
-        return;
-      }
-      line("\nProducers:");
+      line(producers.isEmpty() ? "\nProducers: None" : "\nProducers:");
       producers.forEach(client -> line("   %s", describe(client)));
     }
 

@@ -167,9 +167,7 @@ public final class ChannelCommand extends CommandGroup {
       }
       if (!isBeforeOldest) {
         isBeforeOldest = true;
-        spec.commandLine()
-            .getErr()
-            .println("herald: the topic has no messages that old; starting at the oldest one");
+        node.warn("the topic has no messages that old; starting at the oldest one");
       }
       return node.call(target.with(name, "beginning"));
     }
@@ -205,8 +203,7 @@ public final class ChannelCommand extends CommandGroup {
       confirmation.warn(spec, dryRun || consent.isGiven(), "rewind", channel.subject(), warning);
     }
     if (dryRun || consent.isGiven()) { // otherwise the confirmation says it
-      DiscardPolicy.ofNodes(moved.texts("undo"))
-          .ifPresent(undo -> spec.commandLine().getErr().println("herald: " + undo));
+      DiscardPolicy.ofNodes(moved.texts("undo")).ifPresent(node::warn);
     }
     if (!dryRun) {
       moved =
@@ -276,7 +273,7 @@ public final class ChannelCommand extends CommandGroup {
       lines.addAll(TextTable.wrapped(diagnosis.get().text()));
     }
     node.print(out, sum, lines);
-    stats.requireAll();
+    stats.responses().requireAll();
   }
 
   @Command(name = "keys", description = "Show an ordered channel's blocked and busiest keys.")
@@ -315,12 +312,9 @@ public final class ChannelCommand extends CommandGroup {
           boolean skip)
       throws NodeException {
     node.require(retry != skip, "specify either --retry or --skip");
+    String action = retry ? "retry" : "skip";
     RequestTarget target =
-        channel
-            .subject()
-            .at(ChannelOperations.UNBLOCK)
-            .with("action", retry ? "retry" : "skip")
-            .with("id", id);
+        channel.subject().at(ChannelOperations.UNBLOCK).with("action", action).with("id", id);
     node.print(out, node.call(target), Unblocked.class, Unblocked::plus, KeyText::lines);
   }
 

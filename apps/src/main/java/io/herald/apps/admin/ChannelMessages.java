@@ -67,7 +67,7 @@ final class ChannelMessages {
           && unreadable.size() < UNREADABLE_MAX
           && page.path("more").asBoolean()) {
         RequestTarget next = first.with("skip", page.path("next").asText());
-        page = node.call(next, each.getKey()).byNode().values().iterator().next();
+        page = node.call(next, each.getKey()).first();
         page.path("messages").forEach(messages::add);
         page.path("unreadable").forEach(unreadable::add);
       }

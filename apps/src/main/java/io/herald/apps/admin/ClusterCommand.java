@@ -57,8 +57,7 @@ public final class ClusterCommand extends CommandGroup {
     }
     if (json) {
       out.println(answer);
-      problems.forEach(
-          problem -> spec.commandLine().getErr().println("herald: " + Printable.of(problem)));
+      problems.stream().map(Printable::of).forEach(node::warn);
     } else {
       new ClusterText(cluster, problems).lines().forEach(out::println);
     }
@@ -203,8 +202,9 @@ public final class ClusterCommand extends CommandGroup {
     // about to be removed too.
     Map<String, RemovalProgress> all = new LinkedHashMap<>();
     for (String node : nodes) {
+      RequestTarget removal = RequestTarget.of(ClusterOperations.REMOVE).with("node", node);
       try {
-        all.put(node, requestRemoval(client, node));
+        all.put(node, client.read(client.call(removal), RemovalProgress.class));
       } catch (NodeException failure) {
         all.keySet()
             .forEach(
@@ -249,12 +249,6 @@ public final class ClusterCommand extends CommandGroup {
                     + (progress.reachable()
                         ? " has no replicas left and can be shut down."
                         : " is removed.")));
-  }
-
-  private static RemovalProgress requestRemoval(NodeClient client, String node)
-      throws NodeException {
-    RequestTarget target = RequestTarget.of(ClusterOperations.REMOVE).with("node", node);
-    return client.read(client.call(target), RemovalProgress.class);
   }
 
   private static String describe(String node, RemovalProgress progress) {

@@ -55,7 +55,7 @@ final class ConfigTable {
         config ->
             TextTable.withWarnings(
                 (isListing ? all(config) : changed(config, changes)).lines(), config.warnings()));
-    JsonNode first = responses.byNode().values().iterator().next();
+    JsonNode first = responses.first();
     for (Map.Entry<String, JsonNode> each : responses.byNode().entrySet()) {
       if (!each.getValue().findValues("value").equals(first.findValues("value"))) {
         throw NodeException.incomplete(

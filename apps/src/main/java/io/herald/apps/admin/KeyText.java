@@ -44,29 +44,21 @@ final class KeyText {
 
   private static List<String> summary(ChannelKeys keys) {
     List<String> sentences = new ArrayList<>(List.of(order(keys)));
-    Subject channel = new Subject(keys.topic().value(), keys.channel().value());
-    sentences.addAll(warnings(channel, keys.orderBy(), keys.blockedKeys(), keys.isLimitReached()));
-    return sentences.stream().flatMap(each -> TextTable.wrapped(each).stream()).toList();
-  }
-
-  private static List<String> warnings(
-      Subject channel, String orderBy, long blockedKeys, boolean isLimitReached) {
-    List<String> warnings = new ArrayList<>();
-    if (isLimitReached) {
-      warnings.add(
+    if (keys.isLimitReached()) {
+      sentences.add(
           ("Channel %1$s/%2$s has stopped reading ahead,"
                   + " because too many messages are waiting for their keys."
                   + " The first key of herald channel keys %1$s %2$s has the longest queue.")
-              .formatted(channel.topic(), channel.channel()));
+              .formatted(keys.topic(), keys.channel()));
     }
-    if (blockedKeys > 0) {
-      String unit = isByPartition(orderBy) ? "blocked partition" : "blocked key";
-      warnings.add(
+    if (keys.blockedKeys() > 0) {
+      String unit = isByPartition(keys.orderBy()) ? "blocked partition" : "blocked key";
+      sentences.add(
           ("Channel %1$s/%2$s has %3$s. To continue, run herald channel unblock %1$s %2$s with"
                   + " --retry or --skip.")
-              .formatted(channel.topic(), channel.channel(), TextTable.count(blockedKeys, unit)));
+              .formatted(keys.topic(), keys.channel(), TextTable.count(keys.blockedKeys(), unit)));
     }
-    return warnings;
+    return sentences.stream().flatMap(each -> TextTable.wrapped(each).stream()).toList();
   }
 
   private static boolean isByPartition(String orderBy) {

@@ -55,26 +55,17 @@ public final class MessageCommand extends CommandGroup {
         words.size() == (key == null ? 3 : 1),
         "specify either TOPIC --key=KEY, which affects all channels, or TOPIC CHANNEL ID");
     if (key == null) {
-      cancelId(node, Subject.channel(spec, words.get(0), words.get(1)), words.get(2));
+      Subject subject = Subject.channel(spec, words.get(0), words.get(1));
+      NodeResponses done = node.call(subject.at(ChannelOperations.CANCEL).with("id", words.get(2)));
+      String line =
+          "canceled message %s in %s/%s".formatted(words.get(2), words.get(0), words.get(1));
+      node.print(out, done.first(), List.of(line)); // only one node has the message
     } else {
-      cancelKey(node, Subject.topic(spec, topic), key);
+      Subject subject = Subject.topic(spec, topic);
+      NodeResponses done = node.call(subject.at(PublishOperations.CANCEL).with("key", key));
+      String line = "canceled any deferred messages with key %s in %s".formatted(key, subject);
+      node.print(out, done.first(), List.of(line));
+      done.requireAll(); // a node that is missing may still deliver one
     }
-  }
-
-  private void cancelId(NodeOptions node, Subject subject, String id) throws NodeException {
-    NodeResponses done = node.call(subject.at(ChannelOperations.CANCEL).with("id", id));
-    node.print( // only one node has the message
-        out,
-        done.byNode().values().iterator().next(),
-        List.of("canceled message %s in %s/%s".formatted(id, subject.topic(), subject.channel())));
-  }
-
-  private void cancelKey(NodeOptions node, Subject topic, String key) throws NodeException {
-    NodeResponses done = node.call(topic.at(PublishOperations.CANCEL).with("key", key));
-    node.print(
-        out,
-        done.byNode().values().iterator().next(),
-        List.of("canceled any deferred messages with key %s in %s".formatted(key, topic)));
-    done.requireAll(); // a node that is missing may still deliver one
   }
 }

@@ -159,11 +159,8 @@ public final class NodeOptions extends HttpOptions {
     } catch (NodeException unreadable) {
       existed = true; // try the deletion even if the existence check failed
     }
-    NodeResponses responses =
-        call(
-            subject.at(
-                TopicOperations.DELETE,
-                ChannelOperations.DELETE)); // clears stale lookup entries too
+    // This clears stale lookup entries too.
+    NodeResponses responses = call(subject.at(TopicOperations.DELETE, ChannelOperations.DELETE));
     if (!existed) {
       throw missing(subject);
     }

@@ -19,24 +19,16 @@ import java.util.Map;
 import java.util.Optional;
 
 /** A channel's counters and clients, from the {@code /stats} of the nodes. */
-final class NodeStats {
-  private final NodeResponses responses;
-  private final ChannelSum sum;
-  private final Map<String, JsonNode> parts = new LinkedHashMap<>();
-
-  private NodeStats(NodeResponses responses, ChannelSum sum) {
-    this.responses = responses;
-    this.sum = sum;
-    responses.byNode().forEach(this::addParts);
-  }
-
+record NodeStats(NodeResponses responses, ChannelSum total, Map<String, JsonNode> parts) {
   static NodeStats of(NodeOptions node, Subject subject) throws NodeException {
     NodeResponses responses =
         node.call(
             subject.at(MonitorOperations.STATS).with("format", "json").with("include_mem", false));
     for (ChannelSum sum : responses.sums()) {
       if (sum.isSelectedBy(subject.topic(), subject.channel())) {
-        return new NodeStats(responses, sum);
+        NodeStats stats = new NodeStats(responses, sum, new LinkedHashMap<>());
+        responses.byNode().forEach(stats::addParts);
+        return stats;
       }
     }
     responses.requireAll();
@@ -46,7 +38,7 @@ final class NodeStats {
   private void addParts(String node, JsonNode stats) {
     for (JsonNode topic : stats.path("topics")) {
       for (JsonNode channel : topic.path("channels")) {
-        if (channel.path("channel_name").asText().equals(sum.channel())) {
+        if (channel.path("channel_name").asText().equals(total.channel())) {
           parts.put(StatsReading.leader(topic, node), channel);
         }
       }
@@ -56,10 +48,6 @@ final class NodeStats {
   Optional<Diagnosis> diagnosis(NodeOptions node) {
     return Diagnosis.of(responses.channels(node.isThisNode(), Map.of()), Instant.now()).stream()
         .findFirst();
-  }
-
-  Map<String, JsonNode> parts() {
-    return parts;
   }
 
   /** The channel's stats over all nodes, in the format of {@code /stats}. */
@@ -72,16 +60,13 @@ final class NodeStats {
     }
     for (Count count : Count.values()) {
       if (json.has(count.field())) {
-        json.put(count.field(), sum.counts().value(count));
+        json.put(count.field(), total.counts().value(count));
       }
     }
     json.putArray("clients").addAll(ChannelSum.clients(parts.values()));
-    return json.put(Count.DEPTH.field(), sum.waiting() - sum.counts().value(Count.BLOCKED_DEPTH))
-        .put("client_count", sum.consumers())
-        .put("paused", sum.isPaused());
-  }
-
-  void requireAll() throws NodeException {
-    responses.requireAll();
+    return json.put(
+            Count.DEPTH.field(), total.waiting() - total.counts().value(Count.BLOCKED_DEPTH))
+        .put("client_count", total.consumers())
+        .put("paused", total.isPaused());
   }
 }

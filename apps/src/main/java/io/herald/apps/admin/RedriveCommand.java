@@ -8,19 +8,16 @@ import io.herald.apps.text.TextTable;
 import io.herald.broker.redrive.Redrive.RedriveOutcome;
 import io.herald.http.operation.ChannelOperations;
 import io.herald.http.operation.MessageOperations;
-import io.herald.http.response.HeraldJson;
 import io.herald.http.response.ResponseBodies.Peek;
 import io.herald.http.response.ResponseBodies.Redriven;
 import io.herald.protocol.name.TopicName;
 import java.io.PrintStream;
+import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
-import picocli.CommandLine.Spec;
 
 @Command(
     name = "redrive",
@@ -33,8 +30,6 @@ public final class RedriveCommand implements Callable<Integer> {
   private static final int ROUND_MAX = 1000;
 
   private final PrintStream out;
-
-  @Spec private CommandSpec spec;
 
   @Mixin private Subject.OfChannel channel;
 
@@ -62,9 +57,7 @@ public final class RedriveCommand implements Callable<Integer> {
    */
   @Override
   public Integer call() throws NodeException {
-    if (limit != null && limit < 1) {
-      throw new ParameterException(spec.commandLine(), "--limit=" + limit + ": must be 1 or more");
-    }
+    node.require(limit == null || limit >= 1, "--limit=" + limit + ": must be 1 or more");
     NodeResponses nodes = node.call(channel.subject().at(ChannelOperations.SETTINGS));
     long wanted = limit == null ? Long.MAX_VALUE : limit;
     long redriven = 0;
@@ -87,7 +80,8 @@ public final class RedriveCommand implements Callable<Integer> {
     TopicName letters = last.outcome().deadLetterTopic();
     RedriveOutcome sum = new RedriveOutcome(letters, dryRun, redriven, left, more);
     filter.explain(redriven, node);
-    print(new Redriven(last.topic(), last.channel(), sum));
+    Redriven whole = new Redriven(last.topic(), last.channel(), sum);
+    node.print(out, whole, List.of(summary(whole)));
     if (!dryRun && !node.isJson()) {
       printRemaining(nodes, letters, more && redriven == wanted);
     }
@@ -114,21 +108,15 @@ public final class RedriveCommand implements Callable<Integer> {
         .with("dry_run", dryRun);
   }
 
-  private void print(Redriven whole) {
+  private String summary(Redriven whole) {
     RedriveOutcome outcome = whole.outcome();
-    if (node.isJson()) {
-      out.println(HeraldJson.text(whole));
-      return;
-    }
-    out.printf(
-        "%s %s from %s to %s/%s%n",
-        dryRun ? "would redrive" : "redrove",
+    String messages =
         dryRun && outcome.more()
             ? outcome.redriven() + " or more messages"
-            : TextTable.count(outcome.redriven(), "message"),
-        outcome.deadLetterTopic(),
-        whole.topic(),
-        whole.channel());
+            : TextTable.count(outcome.redriven(), "message");
+    String route =
+        "from %s to %s/%s".formatted(outcome.deadLetterTopic(), whole.topic(), whole.channel());
+    return (dryRun ? "would redrive " : "redrove ") + messages + " " + route;
   }
 
   /**

@@ -123,7 +123,7 @@ public final class ScheduleCommand extends CommandGroup {
   @Command(name = "delete", description = "Delete a schedule. Its published messages stay.")
   void delete(@Mixin NodeOptions node, @Mixin Named schedule) throws NodeException {
     NodeResponses done = node.call(schedule.at(ScheduleOperations.DELETE));
-    node.print(out, done.byNode().values().iterator().next(), List.of("deleted " + schedule));
+    node.print(out, done.first(), List.of("deleted " + schedule));
     done.requireAll();
   }
 

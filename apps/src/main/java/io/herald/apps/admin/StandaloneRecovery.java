@@ -31,7 +31,7 @@ import java.util.Map;
  * If the conversion is interrupted, their presence keeps a node from starting on the half-converted
  * directory, and lets the user run the conversion again.
  */
-final class StandaloneRecovery {
+record StandaloneRecovery(PrintStream out, Path dataPath, boolean acceptsDamage) {
   private static final Map<String, String> CONFIG =
       Map.of(
           "akka.loglevel", "WARNING",
@@ -39,16 +39,6 @@ final class StandaloneRecovery {
           "akka.persistence.journal.plugin", "herald.persistence.embedded-journal",
           "akka.persistence.snapshot-store.plugin", "herald.persistence.embedded-snapshot-store",
           "herald.embedded-store.durability", "process");
-
-  private final PrintStream out;
-  private final Path dataPath;
-  private final boolean acceptsDamage;
-
-  StandaloneRecovery(PrintStream out, Path dataPath, boolean acceptsDamage) {
-    this.out = out;
-    this.dataPath = dataPath;
-    this.acceptsDamage = acceptsDamage;
-  }
 
   void run() throws NodeException, InterruptedException {
     Path copies = dataPath.resolve(DataDirectory.RAFT);

@@ -12,9 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 @Command(name = "stat", description = "Print a channel's rates and depth every few seconds.")
 public final class StatCommand implements Callable<Integer> {
@@ -23,7 +21,6 @@ public final class StatCommand implements Callable<Integer> {
 
   private final PrintStream out;
 
-  @Spec private CommandSpec spec;
   @Mixin private Subject.OfChannel channel;
 
   @Option(
@@ -74,7 +71,7 @@ public final class StatCommand implements Callable<Integer> {
       print(traffic.channels().get(0));
       List<String> problems = traffic.responses().problems();
       if (!problems.isEmpty() && !problems.equals(reported) && line + 1 < count) {
-        spec.commandLine().getErr().println("herald: incomplete: " + String.join("; ", problems));
+        node.warn("incomplete: " + String.join("; ", problems));
       }
       reported = problems;
     }
@@ -92,7 +89,7 @@ public final class StatCommand implements Callable<Integer> {
         if (!failure.awaitsToken()) {
           throw failure;
         } else if (isFirst) {
-          spec.commandLine().getErr().println("herald: " + failure.getMessage() + "; retrying");
+          node.warn(failure.getMessage() + "; retrying");
         }
       }
     }

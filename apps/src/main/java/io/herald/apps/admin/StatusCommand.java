@@ -8,10 +8,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.herald.apps.admin.Traffic.Channel;
 import io.herald.apps.admin.Traffic.Topic;
-import io.herald.apps.api.NodeClient;
 import io.herald.apps.api.NodeException;
 import io.herald.apps.api.NodeResponses;
-import io.herald.apps.api.RequestTarget;
 import io.herald.apps.text.Human;
 import io.herald.apps.text.TextTable;
 import io.herald.broker.stats.UnreadableTopic;
@@ -119,12 +117,9 @@ public final class StatusCommand implements Callable<Integer> {
 
   /** The cluster's description; empty for an nsqd, or if the token is limited to some topics. */
   private Optional<ClusterResponse> cluster() throws NodeException {
-    NodeClient client = node.client();
     try {
       return Optional.of(
-          client.read(
-              client.callQuickly(RequestTarget.of(ClusterOperations.STATUS)),
-              ClusterResponse.class));
+          node.client().readQuickly(ClusterOperations.STATUS, ClusterResponse.class));
     } catch (NodeException failure) {
       if (failure.isPermanent()) {
         return Optional.empty();
@@ -211,18 +206,6 @@ public final class StatusCommand implements Callable<Integer> {
         .toList();
   }
 
-  private static Optional<String> archiveWarning(String node, JsonNode stats) {
-    return Optional.ofNullable(stats.path("archive_error").textValue())
-        .map(error -> "Node %s has an archive error: %s.".formatted(node, error));
-  }
-
-  private static Optional<String> diskWarning(String node, JsonNode stats) {
-    long free = stats.at("/disk/free_bytes").asLong();
-    return DiskUsage.isLow(free, stats.at("/disk/min_free_bytes").asLong())
-        ? Optional.of("Node %s has only %s of disk space left.".formatted(node, Human.size(free)))
-        : Optional.empty();
-  }
-
   private static boolean isDeadLetterChannel(Channel channel) {
     return channel.channel().equals(REDRIVE.value());
   }
@@ -236,8 +219,15 @@ public final class StatusCommand implements Callable<Integer> {
       warnings.addAll(
           UnreadableTopic.warnings(
               each.name(), responses.unreadable(each.address()), EXPLAINED_MAX));
-      archiveWarning(each.name(), stats).ifPresent(warnings::add);
-      diskWarning(each.name(), stats).ifPresent(warnings::add);
+      String archiveError = stats.path("archive_error").textValue();
+      if (archiveError != null) {
+        warnings.add("Node %s has an archive error: %s.".formatted(each.name(), archiveError));
+      }
+      long free = stats.at("/disk/free_bytes").asLong();
+      if (DiskUsage.isLow(free, stats.at("/disk/min_free_bytes").asLong())) {
+        warnings.add(
+            "Node %s has only %s of disk space left.".formatted(each.name(), Human.size(free)));
+      }
       for (JsonNode text : stats.path("certificate_warnings")) {
         warnings.add("Node %s: %s.".formatted(each.name(), text.asText()));
       }

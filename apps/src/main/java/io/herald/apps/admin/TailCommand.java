@@ -158,10 +158,7 @@ public final class TailCommand implements Callable<Integer> {
     // Check the address and the token first, because the consumer would retry forever.
     var unused = node.client().callQuickly(RequestTarget.of(LookupOperations.NODES));
     try { // Check access to the topic too, because the consumer would retry forever.
-      unused =
-          node.client()
-              .callQuickly(
-                  RequestTarget.of(LookupOperations.LOOKUP).with("topic", subject.topic()));
+      unused = node.client().callQuickly(subject.at(LookupOperations.LOOKUP));
     } catch (NodeException failure) {
       if (failure.isPermanent()) {
         throw failure;

@@ -395,7 +395,10 @@ public final class TopicCommand extends CommandGroup {
 
   private static List<String> lines(TopicDescription topic) {
     List<String> sentences = new ArrayList<>(List.of(summary(topic)));
-    space(topic).ifPresent(sentences::add);
+    boolean isCompressed = topic.diskBytes() != 0 && topic.diskBytes() < topic.bytes();
+    if (isCompressed || topic.archivedBytes() != 0) {
+      sentences.add(space(topic));
+    }
     sentences.add(retention(topic.settings()));
     overflow(topic).ifPresent(sentences::add);
     sentences.addAll(order(topic));
@@ -448,19 +451,10 @@ public final class TopicCommand extends CommandGroup {
             ttl == 0 ? "" : "; no message is delivered after " + duration(ttl));
   }
 
-  /** A sentence on the topic's size on disk; empty unless some of it is compressed or archived. */
-  private static Optional<String> space(TopicDescription topic) {
-    boolean isPlain = topic.diskBytes() == 0 || topic.diskBytes() >= topic.bytes();
-    if (isPlain && topic.archivedBytes() == 0) {
-      return Optional.empty();
-    }
-    return Optional.of(
-        "sizes and limits are uncompressed; the messages take %s on disk%s"
-            .formatted(
-                Human.size(topic.diskBytes()),
-                topic.archivedBytes() == 0
-                    ? ""
-                    : " and " + Human.size(topic.archivedBytes()) + " in the archive"));
+  private static String space(TopicDescription topic) {
+    String archived = " and " + Human.size(topic.archivedBytes()) + " in the archive";
+    return "sizes and limits are uncompressed; the messages take %s on disk%s"
+        .formatted(Human.size(topic.diskBytes()), topic.archivedBytes() == 0 ? "" : archived);
   }
 
   /** The number of partitions in a topic's description, excluding the overflow partition. */
@@ -481,16 +475,12 @@ public final class TopicCommand extends CommandGroup {
   }
 
   private static Optional<String> overflow(TopicDescription topic) {
+    String text = "the overflow, listed as partition " + MessageId.OVERFLOW_PARTITION + ", has ";
     return topic.partitions().stream()
         .filter(TopicCommand::isOverflow)
         .map(row -> row.answer().messages())
         .reduce(Long::sum)
-        .map(
-            count ->
-                "the overflow, listed as partition %d, has %s"
-                    .formatted(
-                        MessageId.OVERFLOW_PARTITION,
-                        TextTable.count(count, "low-priority message")));
+        .map(count -> text + TextTable.count(count, "low-priority message"));
   }
 
   /** Sentences that say what each channel is ordered by, and where that ordering does not apply. */

@@ -23,9 +23,14 @@ import picocli.CommandLine.Option;
 
 /**
  * The depths, consumers and rates of topics and channels, as the commands print them. A rate is
- * computed from two readings of {@code /stats}, so it is NaN after the first reading.
+ * computed from two readings of {@code /stats}, so it is NaN after the first reading. Topics and
+ * channels are sorted by name.
  */
-final class Traffic {
+record Traffic(
+    NodeResponses responses,
+    StatsReading reading,
+    List<Traffic.Topic> topics,
+    List<Traffic.Channel> channels) {
   /** The {@code --interval} option of commands that print rates once. */
   static final class Interval {
     @Option(
@@ -92,20 +97,6 @@ final class Traffic {
       long blockedKeys,
       boolean isLimitReached) {}
 
-  private final NodeResponses responses;
-  private final StatsReading reading;
-  private final List<Topic> topics;
-  private final List<Channel> channels;
-
-  private Traffic(NodeResponses responses, StatsReading reading, StatsReading before) {
-    this.responses = responses;
-    this.reading = reading;
-    List<TopicSum> sums = reading.topics(before);
-    this.topics = sums.stream().map(Traffic::topic).toList();
-    this.channels =
-        sums.stream().flatMap(sum -> sum.channels().stream()).map(Traffic::channel).toList();
-  }
-
   /**
    * Reads the statistics of a topic or channel, or of all topics if {@code subject} is null. {@code
    * before} is the previous reading, or null.
@@ -122,10 +113,13 @@ final class Traffic {
                 .with("format", "json")
                 .with("include_mem", false)
                 .with("include_clients", false));
+    StatsReading reading = StatsReading.of(responses.byNode(), nanos);
+    List<TopicSum> sums = reading.topics(before == null ? StatsReading.NONE : before.reading);
     return new Traffic(
         responses,
-        StatsReading.of(responses.byNode(), nanos),
-        before == null ? StatsReading.NONE : before.reading);
+        reading,
+        sums.stream().map(Traffic::topic).toList(),
+        sums.stream().flatMap(sum -> sum.channels().stream()).map(Traffic::channel).toList());
   }
 
   private static Topic topic(TopicSum sum) {
@@ -184,23 +178,9 @@ final class Traffic {
     return rows.stream().mapToDouble(column).sum();
   }
 
-  NodeResponses responses() {
-    return responses;
-  }
-
-  /** The topics, sorted by name. */
-  List<Topic> topics() {
-    return topics;
-  }
-
   /** Whether the size on disk is known for all topics; it is not with Cassandra. */
   boolean hasDiskSizes() {
     return topics.stream().allMatch(topic -> topic.diskBytes() != DiskUsage.UNKNOWN);
-  }
-
-  /** The channels, sorted by topic and name. */
-  List<Channel> channels() {
-    return channels;
   }
 
   /** Fails if no node has reported the topic or channel. */

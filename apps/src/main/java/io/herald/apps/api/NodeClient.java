@@ -10,6 +10,7 @@ import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.http.UrlDialer;
 import io.herald.http.operation.ClusterOperations;
 import io.herald.http.operation.NodeOperations;
+import io.herald.http.operation.Operation;
 import io.herald.http.response.HeraldJson;
 import io.herald.protocol.message.MessageId;
 import io.herald.tools.pipe.HostPort;
@@ -112,6 +113,11 @@ public final class NodeClient {
   /** Sends a request that a healthy node answers within a few seconds. */
   public JsonNode callQuickly(RequestTarget target) throws NodeException {
     return json(send(target, new byte[0], TIMEOUT));
+  }
+
+  /** The same for an operation without parameters, whose response is a record. */
+  public <T> T readQuickly(Operation operation, Class<T> type) throws NodeException {
+    return read(callQuickly(RequestTarget.of(operation)), type);
   }
 
   /** Sends a request that may be slow, or involve several nodes. */

@@ -60,6 +60,10 @@ public final class NodeResponses {
     return byNode;
   }
 
+  public JsonNode first() {
+    return byNode.values().iterator().next();
+  }
+
   /**
    * Groups these {@code /stats} responses by channel, sorted by topic and channel name.
    *

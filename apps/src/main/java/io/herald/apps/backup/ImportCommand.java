@@ -159,11 +159,7 @@ public final class ImportCommand implements Callable<Integer> {
 
     @Override
     public StoreInfo describe() throws IOException {
-      return send(
-          () ->
-              client.read(
-                  client.callQuickly(RequestTarget.of(BackupOperations.IMPORT_STORE)),
-                  StoreInfo.class));
+      return send(() -> client.readQuickly(BackupOperations.IMPORT_STORE, StoreInfo.class));
     }
 
     @Override

@@ -52,10 +52,7 @@ final class RemoteSite implements ContinuousBackup.Site {
   public void prepare() throws IOException {
     ClusterResponse cluster;
     try {
-      cluster =
-          client.read(
-              client.callQuickly(RequestTarget.of(ClusterOperations.STATUS)),
-              ClusterResponse.class);
+      cluster = client.readQuickly(ClusterOperations.STATUS, ClusterResponse.class);
     } catch (NodeException failure) {
       throw translate(failure);
     }
@@ -145,10 +142,8 @@ final class RemoteSite implements ContinuousBackup.Site {
   @Override
   public Optional<InputStream> open(OptionalLong previous, List<Position> positions)
       throws IOException {
-    RequestTarget request = RequestTarget.of(BackupOperations.CONTINUE);
-    if (previous.isPresent()) {
-      request = request.with("after", HexFormat.of().toHexDigits(previous.getAsLong()));
-    }
+    String after = previous.isPresent() ? HexFormat.of().toHexDigits(previous.getAsLong()) : null;
+    RequestTarget request = RequestTarget.of(BackupOperations.CONTINUE).with("after", after);
     try {
       return Optional.of(client.open(request, Position.encode(positions), silenceMax));
     } catch (NodeException failure) {

@@ -130,8 +130,7 @@ final class RestoreTarget {
   }
 
   private StoreInfo readStore() throws NodeException {
-    return client.read(
-        client.callQuickly(RequestTarget.of(BackupOperations.IMPORT_STORE)), StoreInfo.class);
+    return client.readQuickly(BackupOperations.IMPORT_STORE, StoreInfo.class);
   }
 
   Markers markers(TopicName topic, int partition, long segment, long event) throws NodeException {

@@ -36,12 +36,10 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
-import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -136,8 +134,7 @@ public final class VerifyCommand implements Callable<Integer> {
       err.println("herald: " + failure.getMessage());
       return NOT_ASKED;
     } catch (IOException unreadable) {
-      err.println(
-          "herald: cannot read " + unreadable.getMessage()); // the message starts with the path
+      err.println("herald: cannot read " + unreadable.getMessage()); // it starts with the path
       return NOT_ASKED;
     }
   }
@@ -162,68 +159,30 @@ public final class VerifyCommand implements Callable<Integer> {
       err.println("herald: " + incomplete.getMessage());
       return isBalanced ? incomplete.exitCode() : DIFFERENT;
     }
-    List<String> unchecked =
-        counts.read(ConsistencyReport.class).stream()
-            .flatMap(VerifyCommand::archives)
-            .filter(row -> !row.check().error().isEmpty())
-            .map(
-                row ->
-                    "herald: cannot check the archive of %s: %s"
-                        .formatted(row.partition(), row.check().error()))
-            .toList();
-    unchecked.forEach(err::println);
-    if (!isBalanced) {
-      return DIFFERENT;
-    }
-    return unchecked.isEmpty() ? CLEAN : NOT_ASKED;
-  }
-
-  private static List<String> missingLines(ConsistencyReport report) {
-    List<String> lines = new ArrayList<>();
-    for (OfTopic<PartitionMessageCounts> topic : report.topics()) {
-      for (Row<PartitionMessageCounts> row : topic.partitions()) {
-        String subject = "difference in %s/%d: ".formatted(topic.topic(), row.partition());
-        row.answer().missing().ifPresent(each -> lines.add(subject + text(each)));
+    int status = CLEAN;
+    for (ConsistencyReport report : counts.read(ConsistencyReport.class)) {
+      for (ArchiveRow row : archives(report)) {
+        String error = row.check().error();
+        if (!error.isEmpty()) {
+          err.println("herald: cannot check the archive of " + row.partition() + ": " + error);
+          status = NOT_ASKED;
+        }
       }
     }
-    return lines;
+    return isBalanced ? status : DIFFERENT;
   }
 
   private record ArchiveRow(String partition, ArchiveCheck check) {}
 
-  private static Stream<ArchiveRow> archives(ConsistencyReport report) {
-    return report.topics().stream()
-        .flatMap(
-            topic ->
-                topic.partitions().stream()
-                    .map(
-                        each ->
-                            new ArchiveRow(
-                                topic.topic() + "/" + each.partition(), each.answer().archive())))
-        .filter(row -> row.check() != null && row.check().objects() > 0);
-  }
-
-  private static List<String> archiveLines(ConsistencyReport report) {
-    List<String> lines = new ArrayList<>();
-    long objects = 0;
-    long read = 0;
-    for (ArchiveRow row : archives(report).toList()) {
-      row.check()
-          .differences()
-          .forEach(
-              each ->
-                  lines.add(
-                      "difference in the archive of %s: %s"
-                          .formatted(row.partition(), text(each))));
-      objects += row.check().objects();
-      read += row.check().read();
+  private static List<ArchiveRow> archives(ConsistencyReport report) {
+    List<ArchiveRow> rows = new ArrayList<>();
+    for (OfTopic<PartitionMessageCounts> topic : report.topics()) {
+      for (Row<PartitionMessageCounts> each : topic.partitions()) {
+        rows.add(new ArchiveRow(topic.topic() + "/" + each.partition(), each.answer().archive()));
+      }
     }
-    if (objects > 0) {
-      lines.add(
-          "archive: %d of %s were read in full and are intact"
-              .formatted(read, TextTable.count(objects, "object")));
-    }
-    return lines;
+    rows.removeIf(row -> row.check() == null || row.check().objects() <= 0);
+    return rows;
   }
 
   private record CountsRow(
@@ -238,21 +197,16 @@ public final class VerifyCommand implements Callable<Integer> {
         }
       }
     }
+    List<String> found = differences(counts, rows);
+    int differences = found.size();
     List<String> lines = new ArrayList<>(table(rows).lines());
-    int differences = 0;
-    for (CountsRow row : rows) {
-      for (Discrepancy difference : row.counts().differences()) {
-        differences++;
-        lines.add(
-            "difference in %s/%d %s: %s"
-                .formatted(row.topic(), row.partition(), row.counts().channel(), text(difference)));
-      }
+    lines.addAll(found);
+    long objects = archives(counts).stream().mapToLong(row -> row.check().objects()).sum();
+    long read = archives(counts).stream().mapToLong(row -> row.check().read()).sum();
+    if (objects > 0) {
+      String all = TextTable.count(objects, "object");
+      lines.add("archive: %d of %s were read in full and are intact".formatted(read, all));
     }
-    List<String> missing = missingLines(counts);
-    lines.addAll(missing);
-    differences += missing.size();
-    lines.addAll(archiveLines(counts));
-    differences += archives(counts).mapToInt(row -> row.check().differences().size()).sum();
     long channels =
         rows.stream()
             .map(row -> row.node() + " " + row.topic() + " " + row.counts().channel())
@@ -262,6 +216,26 @@ public final class VerifyCommand implements Callable<Integer> {
         (differences == 0 ? "no differences" : TextTable.count(differences, "difference"))
             + " in "
             + TextTable.count(channels, "channel"));
+    return lines;
+  }
+
+  /** One line for each difference: those in channels, then in logs, and then in the archive. */
+  private static List<String> differences(ConsistencyReport counts, List<CountsRow> channels) {
+    List<String> lines = new ArrayList<>();
+    for (CountsRow row : channels) {
+      String place = row.topic() + "/" + row.partition() + " " + row.counts().channel();
+      row.counts().differences().forEach(each -> lines.add(line(place, each)));
+    }
+    for (OfTopic<PartitionMessageCounts> topic : counts.topics()) {
+      for (Row<PartitionMessageCounts> row : topic.partitions()) {
+        String place = topic.topic() + "/" + row.partition();
+        row.answer().missing().ifPresent(each -> lines.add(line(place, each)));
+      }
+    }
+    for (ArchiveRow row : archives(counts)) {
+      String place = "the archive of " + row.partition();
+      row.check().differences().forEach(each -> lines.add(line(place, each)));
+    }
     return lines;
   }
 
@@ -295,12 +269,12 @@ public final class VerifyCommand implements Callable<Integer> {
     return TextTable.of(shown);
   }
 
-  private static String text(Discrepancy difference) {
-    return difference.offsets().isEmpty()
-        ? difference.what()
-        : "%s: %d messages at %s"
-            .formatted(
-                difference.what(), difference.messages(), String.join(", ", difference.offsets()));
+  private static String line(String place, Discrepancy found) {
+    String start = "difference in " + place + ": " + found.what();
+    String offsets = String.join(", ", found.offsets());
+    return found.offsets().isEmpty()
+        ? start
+        : start + ": " + found.messages() + " messages at " + offsets;
   }
 
   private int verifyReplicas() throws NodeException {
@@ -355,9 +329,7 @@ public final class VerifyCommand implements Callable<Integer> {
   }
 
   private void rejectTopic(String option) {
-    if (topic != null) {
-      throw new ParameterException(spec.commandLine(), option + " checks all topics; omit TOPIC");
-    }
+    node.require(topic == null, option + " checks all topics; omit TOPIC");
   }
 
   private int verifyStore() throws IOException, NodeException {
@@ -367,7 +339,7 @@ public final class VerifyCommand implements Callable<Integer> {
     var unreadable = new UnreadableLogs(manifests);
     report.end(StoreCheck.run(dataPath, report::damaged, unreadable), unreadable.reasons());
     boolean isArchiveIntact = archive.check(manifests, node.isJson() ? err : out);
-    return report.isClean() && isArchiveIntact ? CLEAN : DIFFERENT;
+    return report.isClean && isArchiveIntact ? CLEAN : DIFFERENT;
   }
 
   /** Prints the findings of a {@link StoreCheck}: damage as it is found, then a summary. */
@@ -389,10 +361,6 @@ public final class VerifyCommand implements Callable<Integer> {
     StoreReport(PrintStream out, boolean isJson) {
       this.out = out;
       this.isJson = isJson;
-    }
-
-    boolean isClean() {
-      return isClean;
     }
 
     void damaged(RepairReport damage) {

@@ -5,6 +5,7 @@ import akka.http.javadsl.model.HttpRequest;
 import akka.http.javadsl.model.HttpResponse;
 import akka.http.javadsl.model.StatusCodes;
 import akka.http.javadsl.model.Uri;
+import com.fasterxml.jackson.databind.JsonNode;
 import io.herald.broker.Broker;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.Timeouts;
@@ -15,6 +16,7 @@ import io.herald.http.cluster.Changes.Outcome;
 import io.herald.http.cluster.Nodes.Node;
 import io.herald.http.cluster.Nodes.Problem;
 import io.herald.http.operation.MonitorOperations;
+import io.herald.http.operation.Operation;
 import io.herald.http.operation.Operations;
 import io.herald.http.operation.Reach;
 import io.herald.http.response.HttpError;
@@ -30,6 +32,7 @@ import io.herald.protocol.command.PublishParameters;
 import io.herald.protocol.name.TopicName;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -92,10 +95,14 @@ public record AllNodes(
         if (isForAll(request) && !request.getUri().getPathString().startsWith("/v1/")) {
           return all.get().handle(request);
         }
-        if (isDiagnosisOfAll(request)) {
+        if (beyondThisNode(request, MonitorOperations.DIAGNOSIS).isPresent()) {
           return own.handle(request).thenCompose(answer -> all.get().diagnose(request, answer));
         }
-        return topicOfStats(request).filter(runsElsewhere).isPresent()
+        return beyondThisNode(request, MonitorOperations.STATS)
+                .flatMap(query -> query.find("topic"))
+                .filter(
+                    topic -> TopicName.isValid(topic) && runsElsewhere.test(new TopicName(topic)))
+                .isPresent()
             ? own.handle(request).thenCompose(answer -> all.get().addLeaderStats(request, answer))
             : own.handle(request);
       }
@@ -116,27 +123,14 @@ public record AllNodes(
     return ("&" + query + "&").contains("&" + FOR_ALL + "=true&");
   }
 
-  private static boolean isDiagnosisOfAll(HttpRequest request) {
-    try {
-      return request.getUri().getPathString().equals(MonitorOperations.DIAGNOSIS.path)
-          && !QueryParameters.parse(request.getUri().rawQueryString().orElse(""))
-              .isTrue(LeaderStats.LOCAL);
-    } catch (HttpError malformed) {
-      return false; // the endpoint rejects it
-    }
-  }
-
-  /** The topic of a request for {@code /stats} that is not limited to this node. */
-  private static Optional<TopicName> topicOfStats(HttpRequest request) {
-    if (!request.getUri().getPathString().equals(LeaderStats.PATH)) {
+  /** The query of a request for this operation, unless it is limited to this node. */
+  private static Optional<QueryParameters> beyondThisNode(HttpRequest request, Operation asked) {
+    if (!request.getUri().getPathString().equals(asked.path)) {
       return Optional.empty();
     }
     try {
-      QueryParameters query = QueryParameters.parse(request.getUri().rawQueryString().orElse(""));
-      return query
-          .find("topic")
-          .filter(topic -> TopicName.isValid(topic) && !query.isTrue(LeaderStats.LOCAL))
-          .map(TopicName::new);
+      return Optional.of(QueryParameters.parse(request.getUri().rawQueryString().orElse("")))
+          .filter(query -> !query.isTrue(LeaderStats.LOCAL));
     } catch (HttpError malformed) {
       return Optional.empty(); // the endpoint rejects it
     }
@@ -348,15 +342,12 @@ public record AllNodes(
   private HttpResponse answer(Outcome outcome, boolean needsAll) {
     List<Problem> problems =
         new ArrayList<>(needsAll ? nodes.withAbsent(outcome.problems()) : outcome.problems());
-    outcome
-        .answers()
-        .forEach(
-            (node, answer) -> {
-              if (answer.path("incomplete").isTextual()) {
-                problems.add(
-                    new Problem(node, Nodes.INCOMPLETE, answer.get("incomplete").asText()));
-              }
-            });
+    for (Map.Entry<String, JsonNode> each : outcome.answers().entrySet()) {
+      String reason = each.getValue().path("incomplete").textValue();
+      if (reason != null) {
+        problems.add(new Problem(each.getKey(), Nodes.INCOMPLETE, reason));
+      }
+    }
     problems.addAll(nodes.hidden());
     HttpResponse answer = Responses.json(new Outcome(outcome.answers(), problems));
     return problems.isEmpty() ? answer : answer.withStatus(StatusCodes.MULTI_STATUS);

@@ -100,15 +100,11 @@ public record ClusterCounters(
       Gathered<Observation> gathered, Predicate<String> maySee, boolean isLimited) {
     Map<String, List<TopicSum>> parts = new LinkedHashMap<>();
     List<NodeRow> nodes = new ArrayList<>();
-    gathered
-        .answers()
-        .forEach(
-            (node, seen) -> {
-              List<TopicSum> here = rows(node, seen, maySee);
-              parts.put(node.name(), here);
-
-              nodes.add(NodeRow.of(node, seen, here, maySee, isLimited));
-            });
+    for (Map.Entry<Node, Observation> each : gathered.answers().entrySet()) {
+      List<TopicSum> here = rows(each.getKey(), each.getValue(), maySee);
+      parts.put(each.getKey().name(), here);
+      nodes.add(NodeRow.of(each.getKey(), each.getValue(), here, maySee, isLimited));
+    }
 
     List<Problem> problems = gathered.withIncomplete(seen -> seen.now().incomplete()).problems();
     return new ClusterCounters(TopicSum.byName(parts.values()), parts, nodes, problems);
@@ -145,15 +141,11 @@ public record ClusterCounters(
   public List<ChannelState> states(
       Predicate<ChannelSum> isSelected, Map<String, String> names, boolean isOneNode) {
     Coverage coverage = Coverage.of(isOneNode, hasAllNodes());
-    List<ChannelState> states = new ArrayList<>();
-    for (TopicSum topic : topics) {
-      for (ChannelSum channel : topic.channels()) {
-        if (isSelected.test(channel)) {
-          states.add(channel.state(names, coverage));
-        }
-      }
-    }
-    return states;
+    return topics.stream()
+        .flatMap(topic -> topic.channels().stream())
+        .filter(isSelected)
+        .map(channel -> channel.state(names, coverage))
+        .toList();
   }
 
   /** The sum of the nodes' rates. */

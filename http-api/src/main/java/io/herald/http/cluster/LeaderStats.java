@@ -64,16 +64,13 @@ final class LeaderStats {
 
   private static HttpResponse json(ObjectNode own, Gathered<Reply> leaders) {
     for (Map.Entry<Node, Reply> leader : leaders.answers().entrySet()) {
-      JsonNode topics = leader.getValue().json().path("topics");
+      JsonNode stats = leader.getValue().json();
+      JsonNode topics = stats.path("topics");
       if (topics.isArray()) { // null if the node does not have the topic
         ArrayNode all = own.get("topics") instanceof ArrayNode some ? some : own.putArray("topics");
         topics.forEach(topic -> all.add(leader.getKey().mark(topic)));
       }
-      leader
-          .getValue()
-          .json()
-          .path("unreadable")
-          .forEach(it -> own.withArray("unreadable").add(it));
+      stats.path("unreadable").forEach(it -> own.withArray("unreadable").add(it));
     }
     Stream.concat(
             leaders.problems().stream().map(any -> SILENT_LEADER),

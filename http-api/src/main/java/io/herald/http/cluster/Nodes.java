@@ -525,7 +525,8 @@ public final class Nodes {
               asked.forEach(
                   (node, answer) -> {
                     if (answer.isCompletedExceptionally()) {
-                      problems.add(new Problem(node.name(), HttpError.of(reason(answer))));
+                      Throwable reason = answer.handle((none, thrown) -> thrown).join();
+                      problems.add(new Problem(node.name(), HttpError.of(reason)));
                     } else {
                       answers.put(node, answer.join());
                     }
@@ -544,16 +545,7 @@ public final class Nodes {
 
   /** The elements of all lists, in order. */
   public static <T> CompletionStage<List<T>> joined(List<CompletionStage<List<T>>> lists) {
-    return all(lists)
-        .thenApply(
-            done ->
-                lists.stream()
-                    .flatMap(each -> each.toCompletableFuture().join().stream())
-                    .toList());
-  }
-
-  private static Throwable reason(CompletableFuture<?> failed) {
-    return failed.handle((done, failure) -> failure).join();
+    return all(lists).thenApply(done -> lists.stream().flatMap(it -> result(it).stream()).toList());
   }
 
   /** GETs an nsqd API endpoint; an error response fails the stage. */
@@ -672,10 +664,8 @@ public final class Nodes {
     if (silence != null && silence.isYoungerThan(SILENT_FOR) && timeout.equals(SHORT_TIMEOUT)) {
       return CompletableFuture.failedStage(silence.reason());
     }
-    Duration limit =
-        isUnresponsive(node)
-            ? SHORT_TIMEOUT
-            : timeout; // do not make the others wait a minute for it
+    // The others must not wait a minute for an unresponsive node.
+    Duration limit = isUnresponsive(node) ? SHORT_TIMEOUT : timeout;
     Map<String, String> credentials = headers(node, user);
     return httpsPort(node, user, limit)
         .thenCompose(
