@@ -44,7 +44,8 @@ final class LogCleaner {
   private final Set<Long> unlisting = new HashSet<>(); // being removed from the manifest
   private final Set<Long> purging = new HashSet<>(); // segments being deleted
   private final Queue<Runnable> queuedPurges = new ArrayDeque<>(); // purges not yet started
-  private final Queue<Runnable> heldRemovals = new ArrayDeque<>(); // waiting for a backup
+  private final Queue<Runnable> heldRemovals = new ArrayDeque<>(); // waiting for earlier ones
+  private boolean isHolding;
   private int deletions; // calls of delete whose purges have not been queued yet
   private long droppingTo;
   private long blockedBelow; // messages below this offset are being compacted
@@ -184,25 +185,33 @@ final class LogCleaner {
   }
 
   /**
-   * Stores an event that removes messages, after any backup that is capturing the store has done
-   * so. That backup has the cursors from a moment ago, which may still need these messages.
+   * Stores an event that removes messages, once no older cursor that needs them can come back. A
+   * power cut would bring one back until the cursors are fsynced, and a running backup has them.
    */
   private void persistRemoval(ManifestEvent event, Runnable onPersisted, Runnable onFailed) {
     heldRemovals.add(() -> manifest.persist(List.of(event), onPersisted, onFailed));
-    if (heldRemovals.size() == 1) {
-      CompletableFuture<?> hold = log.writer == null ? null : log.writer.afterBackupHolds();
-      if (hold == null || hold.isDone()) {
-        persistHeldRemovals();
-      } else {
-        log.when(hold, (ended, never) -> persistHeldRemovals());
-      }
-    }
+    releaseRemovals();
   }
 
-  private void persistHeldRemovals() {
-    while (!heldRemovals.isEmpty()) {
-      heldRemovals.remove().run();
+  private void releaseRemovals() {
+    if (isHolding || heldRemovals.isEmpty()) {
+      return;
     }
+    List<Runnable> removals = List.copyOf(heldRemovals); // later ones may rely on newer cursors
+    heldRemovals.clear();
+    CompletableFuture<?> hold = log.writer == null ? null : log.writer.beforeRemoval();
+    if (hold == null || hold.isDone()) {
+      removals.forEach(Runnable::run);
+      return;
+    }
+    isHolding = true;
+    log.when(
+        hold,
+        (ended, failure) -> {
+          removals.forEach(Runnable::run);
+          isHolding = false;
+          releaseRemovals();
+        });
   }
 
   private void purgeAll(List<Segment> segments, long bytes, LongConsumer deleted) {

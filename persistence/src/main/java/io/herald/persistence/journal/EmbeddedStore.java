@@ -228,6 +228,18 @@ public final class EmbeddedStore implements Extension, PersistenceIdPurge, AutoC
     context.sync().syncAll();
   }
 
+  /** Fsyncs what was acknowledged from the page cache. Replicas have it in their Raft logs. */
+  CompletableFuture<Done> syncCursors() {
+    if (replication.isPresent()) {
+      return CompletableFuture.completedFuture(Done.getInstance());
+    }
+    return async(
+        () -> {
+          syncAll();
+          return Done.getInstance();
+        });
+  }
+
   /** Whether a file has been written since its last successful fsync. */
   public boolean hasUnsyncedFiles() {
     return context.sync().hasUnsyncedFiles();

@@ -68,8 +68,11 @@ public interface EventWriter {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
-  /** Completes when no running backup needs retention to wait any longer; within seconds. */
-  default CompletableFuture<?> afterBackupHolds() {
+  /**
+   * Completes when the cursors written so far are fsynced, and no running backup needs retention to
+   * wait any longer; within seconds. A failed fsync does not keep a full disk from being cleaned.
+   */
+  default CompletableFuture<?> beforeRemoval() {
     return CompletableFuture.completedFuture(Done.getInstance());
   }
 
@@ -146,8 +149,8 @@ public interface EventWriter {
     }
 
     @Override
-    public CompletableFuture<?> afterBackupHolds() {
-      return store.backups().afterHolds();
+    public CompletableFuture<?> beforeRemoval() {
+      return store.syncCursors().thenCompose(synced -> store.backups().afterHolds());
     }
 
     @Override
