@@ -45,24 +45,19 @@ public record Subscriber(
   }
 
   public Subscriber with(ClientStats otherStats) {
-    return new Subscriber(
-        id,
-        connection,
-        otherStats,
-        messageTimeoutMillis,
-        headers,
-        filter,
-        isPolled,
-        isDeadLetterDenied,
-        hasOwnTimeout);
+    return with(connection, otherStats);
   }
 
   /** A copy that receives its messages through another actor. */
   public Subscriber at(ActorRef<ConnectionMessage> relay) {
+    return with(relay, stats);
+  }
+
+  private Subscriber with(ActorRef<ConnectionMessage> to, ClientStats counts) {
     return new Subscriber(
         id,
-        relay,
-        stats,
+        to,
+        counts,
         messageTimeoutMillis,
         headers,
         filter,

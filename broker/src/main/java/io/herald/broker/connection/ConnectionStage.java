@@ -225,37 +225,30 @@ final class ConnectionStage extends GraphStage<FlowShape<ByteBuf, Output>> {
         }
         return;
       }
-      if (key.equals(FIRST_COMMAND)) {
-        onFirstCommandDeadline();
-        return;
+      switch ((String) key) {
+        case FIRST_COMMAND -> onFirstCommandDeadline();
+        case CLOSE ->
+            abort(
+                Reason.UNRESPONSIVE,
+                "did not read its last replies within %d s".formatted(CLOSE_TIMEOUT.toSeconds()));
+        case UNREAD -> onUnreadCheck();
+        case WATCH -> onWatch();
+        default -> onSessionTimer(key);
       }
-      if (key.equals(CLOSE)) {
-        abort(
-            Reason.UNRESPONSIVE,
-            "did not read its last replies within %d s".formatted(CLOSE_TIMEOUT.toSeconds()));
-        return;
-      }
-      if (key.equals(UNREAD)) {
-        onUnreadCheck();
-        return;
-      }
-      if (key.equals(WATCH)) {
-        onWatch();
-        return;
-      }
+    }
+
+    private void onSessionTimer(Object key) {
       discardIfAbandoned();
       if (key.equals(TURN)) {
         session.tick();
         proceed();
-        return;
-      }
-      if (key.equals(THROTTLED)) {
+      } else if (key.equals(THROTTLED)) {
         lastReadNanos = NodeClock.monotonicNanos(); // input is paused, so the client is not idle
         session.retryThrottled();
         proceed();
-        return;
+      } else {
+        onBeat();
       }
-      onBeat();
     }
 
     /**

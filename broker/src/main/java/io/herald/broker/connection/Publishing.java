@@ -175,7 +175,7 @@ final class Publishing {
     Verdict verdict = isExempt ? Verdict.ADMIT : throttle.check(command, isRetry);
     if (verdict.kind() == Verdict.Kind.REJECT) {
       send(); // send earlier publishes first, or this rejection would fail them too
-      reject(command, Reason.RATE_LIMITED, verdict.reason());
+      reject(command, command.failure(), Reason.RATE_LIMITED, verdict.reason());
       return;
     }
     Collector collector = null;
@@ -469,10 +469,6 @@ final class Publishing {
     blocked = null;
     ticksWaited = 0;
     throttle.release();
-  }
-
-  private void reject(Publish command, Reason reason, String why) {
-    reject(command, command.failure(), reason, why);
   }
 
   private void reject(Publish command, ErrorCode code, Reason reason, String why) {

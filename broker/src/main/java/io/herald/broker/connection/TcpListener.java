@@ -127,15 +127,8 @@ public final class TcpListener {
     HeapBudget budget = ConnectionMemory.UNASSIGNED;
     if (!budget.tryTake(CONNECTION_BYTES)) {
       if (!slot.reclaim(CONNECTION_BYTES)) {
-        context
-            .stats()
-            .rejections()
-            .record(
-                Port.TCP,
-                Reason.MEMORY,
-                "",
-                NetUtil.toSocketAddressString(Listening.peer(socket)),
-                "the memory budget for connections is exhausted; raise HERALD_HEAP");
+        String why = "the memory budget for connections is exhausted; raise HERALD_HEAP";
+        recordRejection(socket, Reason.MEMORY, why, context);
         reject(socket, Reason.MEMORY);
         return false;
       }
@@ -151,15 +144,8 @@ public final class TcpListener {
 
   /** Closes a pending connection to make room for another, even if its client reads nothing. */
   private static void evict(Channel socket, Reason reason, ConnectionContext context) {
-    context
-        .stats()
-        .rejections()
-        .record(
-            Port.TCP,
-            reason,
-            "",
-            NetUtil.toSocketAddressString(Listening.peer(socket)),
-            "closed to make room, because it had not authenticated or sent a command");
+    String why = "closed to make room, because it had not authenticated or sent a command";
+    recordRejection(socket, reason, why, context);
     socket.eventLoop().execute(() -> closeEvicted(socket, reason));
     SslHandler tls = socket.pipeline().get(SslHandler.class);
     boolean canWrite = tls == null || tls.handshakeFuture().isDone();
@@ -186,6 +172,12 @@ public final class TcpListener {
   private static void reject(Channel socket, Reason reason) {
     byte[] frame = FrameEncoder.error(ErrorCode.E_TOO_MANY_CONNECTIONS + " " + words(reason));
     socket.writeAndFlush(Unpooled.wrappedBuffer(frame)).addListener(ChannelFutureListener.CLOSE);
+  }
+
+  private static void recordRejection(
+      Channel socket, Reason reason, String why, ConnectionContext context) {
+    String sender = NetUtil.toSocketAddressString(Listening.peer(socket));
+    context.stats().rejections().record(Port.TCP, reason, "", sender, why);
   }
 
   private static String words(Reason reason) {

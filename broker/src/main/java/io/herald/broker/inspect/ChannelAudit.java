@@ -2,7 +2,6 @@ package io.herald.broker.inspect;
 
 import io.herald.broker.delivery.ChannelLedger;
 import io.herald.broker.delivery.LedgerCounts;
-import io.herald.broker.delivery.LedgerCounts.Difference;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts;
 import io.herald.broker.inspect.CheckConsistency.ChannelMessageCounts.Cursor;
 import io.herald.broker.inspect.CheckConsistency.Discrepancy;
@@ -125,7 +124,7 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
         .cursor()
         .map(cursor -> counts.against(cursor, stored.isCurrent()))
         .orElse(counts.differences())
-        .forEach(each -> all.add(difference(each)));
+        .forEach(each -> all.add(Discrepancy.of(each.what(), each.offsets())));
     return all;
   }
 
@@ -155,14 +154,5 @@ record ChannelAudit(long readableTo, long oldestUnfinished, boolean isStored, Cl
       return Cursor.NONE;
     }
     return stored.isCurrent() ? Cursor.CURRENT : Cursor.BEHIND;
-  }
-
-  private static Discrepancy difference(Difference found) {
-    OffsetRanges offsets = found.offsets();
-    List<String> ranges = new ArrayList<>();
-    for (int n = 0; n < Math.min(offsets.rangeCount(), Discrepancy.RANGES_MAX); n++) {
-      ranges.add(Discrepancy.range(offsets.start(n), offsets.end(n)));
-    }
-    return new Discrepancy(found.what(), offsets.offsetCount(), ranges);
   }
 }

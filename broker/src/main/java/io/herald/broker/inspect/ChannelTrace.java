@@ -56,12 +56,16 @@ public record ChannelTrace(
           State.FETCHING);
 
   /** The trace of a message about which only the state and any due time are known. */
-  static ChannelTrace of(
-      ChannelName channel, State state, long dueMillis, List<TraceEvent> timeline) {
+  static ChannelTrace of(ChannelName channel, State state, long dueMillis) {
+    return of(channel, state, 0, dueMillis, List.of());
+  }
+
+  private static ChannelTrace of(
+      ChannelName channel, State state, int attempts, long dueMillis, List<TraceEvent> timeline) {
     return new ChannelTrace(
         channel,
         state,
-        0,
+        attempts,
         "",
         "",
         "",
@@ -130,20 +134,9 @@ public record ChannelTrace(
     if (state != State.UNREAD || (!isDeferred && message.originAttempts() == 0)) {
       return this;
     }
-    return new ChannelTrace(
-        channel,
-        isDeferred ? State.DEFERRED : State.WAITING,
-        message.originAttempts(),
-        "",
-        "",
-        "",
-        0,
-        isDeferred ? message.dueMillis() : 0,
-        timeline,
-        Optional.empty(),
-        Optional.empty(),
-        false,
-        false);
+    return isDeferred
+        ? of(channel, State.DEFERRED, message.originAttempts(), message.dueMillis(), timeline)
+        : of(channel, State.WAITING, message.originAttempts(), 0, timeline);
   }
 
   /** Shows a message as canceled if the channel will drop it as soon as it reads it. */
@@ -175,7 +168,7 @@ public record ChannelTrace(
 
   /** The trace of a message that is for another channel. */
   static ChannelTrace notFor(ChannelName channel) {
-    return of(channel, State.OTHER_CHANNEL, 0, List.of());
+    return of(channel, State.OTHER_CHANNEL, 0);
   }
 
   public enum State {

@@ -43,8 +43,8 @@ public final class ChannelView {
       return trace(offset);
     }
     return dueMillis > NodeClock.millis()
-        ? ChannelTrace.of(name, State.DEFERRED, dueMillis, List.of())
-        : ChannelTrace.of(name, State.WAITING, 0, List.of());
+        ? ChannelTrace.of(name, State.DEFERRED, dueMillis)
+        : ChannelTrace.of(name, State.WAITING, 0);
   }
 
   /** The state of a message. For a deferred message that is not in memory, use the overload. */
@@ -78,7 +78,7 @@ public final class ChannelView {
     Ending ending = view.ending(offset);
     boolean isUnknown = ending.outcome() == Outcome.ENDED;
     if (isUnknown && offset < channel.startOffset()) {
-      return ChannelTrace.of(name, State.BEFORE_START, 0, List.of());
+      return ChannelTrace.of(name, State.BEFORE_START, 0);
     }
     return ChannelTrace.ended(name, ending, isUnknown && view.mayBeDeadLettered(offset));
   }

@@ -22,6 +22,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
  * Verifies the message counts of all channels, and that no segment is missing; returns {@link
@@ -156,6 +157,16 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
       return new Discrepancy(what, restores.count(first, end), List.of(range(first, end)));
     }
 
+    static Discrepancy of(String what, OffsetRanges offsets) {
+      return new Discrepancy(
+          what, offsets.offsetCount(), ranges(offsets).limit(RANGES_MAX).toList());
+    }
+
+    static Stream<String> ranges(OffsetRanges offsets) {
+      return IntStream.range(0, offsets.rangeCount())
+          .mapToObj(n -> range(offsets.start(n), offsets.end(n)));
+    }
+
     static String range(long first, long end) {
       return first + ".." + (end - 1);
     }
@@ -194,13 +205,7 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
         missing.stream().anyMatch(MissingSegment::isEndUnknown)
             ? "the open segment is missing from the store, with an unknown number of messages"
             : "segments are missing from the store";
-    return Optional.of(
-        new Discrepancy(
-            what,
-            offsets.offsetCount(),
-            IntStream.range(0, Math.min(offsets.rangeCount(), Discrepancy.RANGES_MAX))
-                .mapToObj(n -> Discrepancy.range(offsets.start(n), offsets.end(n)))
-                .toList()));
+    return Optional.of(Discrepancy.of(what, offsets));
   }
 
   private static void count(
@@ -240,11 +245,12 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
       PartitionAccess partition, long releasedBefore, long first, ChannelAudit audit) {
     List<Discrepancy> found = new ArrayList<>();
     long readableTo = audit.readableTo();
+    Restores restores = partition.restores();
     if (readableTo < releasedBefore) {
       found.add(
           Discrepancy.of(
               "visible to channels, but missing from this one",
-              partition.restores(),
+              restores,
               readableTo,
               releasedBefore));
     }
@@ -252,17 +258,14 @@ public record CheckConsistency(long archiveMillis) implements PartitionRequest, 
       found.add(
           Discrepancy.of(
               "known to the channel, but not in the partition",
-              partition.restores(),
+              restores,
               partition.releasedTo(),
               readableTo));
     }
-    if (audit.isStored() && partition.restores().count(audit.oldestUnfinished(), first) > 0) {
+    if (audit.isStored() && restores.count(audit.oldestUnfinished(), first) > 0) {
       found.add(
           Discrepancy.of(
-              "not finished, but not in the log",
-              partition.restores(),
-              audit.oldestUnfinished(),
-              first));
+              "not finished, but not in the log", restores, audit.oldestUnfinished(), first));
     }
     return found;
   }

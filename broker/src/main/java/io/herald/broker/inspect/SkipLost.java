@@ -33,7 +33,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -260,10 +259,7 @@ public record SkipLost(DiscardPolicy policy, boolean isArchiveLost) implements P
               channels.isEmpty()
                   ? offsets.within(partition.releasedTo(), partition.tail()).offsetCount()
                   : channels.stream().mapToLong(ChannelLoss::discarded).sum();
-          List<String> ranges =
-              IntStream.range(0, offsets.rangeCount())
-                  .mapToObj(n -> Discrepancy.range(offsets.start(n), offsets.end(n)))
-                  .toList();
+          List<String> ranges = Discrepancy.ranges(offsets).toList();
           boolean isIncomplete = lost.stream().anyMatch(Lost::isEndUnknown);
           long messages = lost.stream().mapToLong(Lost::messages).sum();
           apply(

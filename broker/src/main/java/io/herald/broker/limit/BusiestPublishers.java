@@ -2,6 +2,7 @@ package io.herald.broker.limit;
 
 import io.herald.cluster.runtime.HeapBudget;
 import io.herald.protocol.message.MessageFrame;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -121,13 +122,9 @@ public final class BusiestPublishers {
   }
 
   private String quietest() {
-    Map.Entry<String, Entry> quietest = null;
-    for (Map.Entry<String, Entry> each : entries.entrySet()) {
-      if (quietest == null || each.getValue().allRank < quietest.getValue().allRank) {
-        quietest = each;
-      }
-    }
-    return quietest.getKey();
+    return Collections.min(
+            entries.entrySet(), Comparator.comparingLong(it -> it.getValue().allRank))
+        .getKey();
   }
 
   /** Starts a new window if the current one has ended, and removes inactive publishers. */

@@ -146,6 +146,26 @@ public interface Change extends TopicRequest {
     }
   }
 
+  /** A consumer's response to in-flight messages, which are all from one partition. */
+  interface OfMessages extends ChannelRequest, Change {
+    List<Long> ids();
+
+    @Override
+    default boolean isSettlement() {
+      return true;
+    }
+
+    @Override
+    default boolean isConditional() {
+      return false;
+    }
+
+    @Override
+    default int partition() {
+      return MessageId.partition(ids().get(0));
+    }
+  }
+
   /**
    * FIN, REQ or TOUCH from a client that polls over HTTP, possibly through another node than the
    * one that delivered the messages. The reply is {@link Settled}.
@@ -157,7 +177,7 @@ public interface Change extends TopicRequest {
    */
   record SettleMessages(
       ChannelName channel, byte kind, List<Long> ids, long delayMillis, long consumer)
-      implements ChannelRequest, Change {
+      implements OfMessages {
 
     /**
      * The outcome.
@@ -176,21 +196,6 @@ public interface Change extends TopicRequest {
     @Override
     public DataFormat format() {
       return kind == Settlement.POSTPONE ? DataFormat.V10 : DataFormat.OLDEST_WRITTEN;
-    }
-
-    @Override
-    public boolean isSettlement() {
-      return true;
-    }
-
-    @Override
-    public boolean isConditional() {
-      return false;
-    }
-
-    @Override
-    public int partition() {
-      return MessageId.partition(ids.get(0));
     }
 
     @Override

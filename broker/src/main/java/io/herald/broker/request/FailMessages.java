@@ -41,7 +41,7 @@ public record FailMessages(
     String reason,
     boolean isDeadLetterDenied,
     boolean isPostponed)
-    implements ChannelRequest, Change {
+    implements Change.OfMessages {
   /** A {@code consumer} value that means whichever TCP consumer has the message in flight. */
   public static final long TCP_CONSUMER = -1;
 
@@ -52,21 +52,6 @@ public record FailMessages(
   @Override
   public DataFormat format() {
     return isPostponed ? DataFormat.V10 : DataFormat.OLDEST_WRITTEN;
-  }
-
-  @Override
-  public boolean isSettlement() {
-    return true;
-  }
-
-  @Override
-  public boolean isConditional() {
-    return false;
-  }
-
-  @Override
-  public int partition() {
-    return MessageId.partition(ids.get(0));
   }
 
   @Override

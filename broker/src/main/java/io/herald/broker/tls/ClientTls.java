@@ -27,9 +27,7 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
 
   /** Builds a configuration that presents the node's certificate to servers that request one. */
   static ClientTls withCertificate(TlsSettings settings) throws TlsFileException {
-    Path certificate = Path.of(settings.tlsCert());
-    Path key = Path.of(settings.tlsKey());
-    return of(KeyMaterial.context(certificate, key, trust(settings)), settings);
+    return presenting(settings, trust(settings));
   }
 
   /**
@@ -39,22 +37,18 @@ public record ClientTls(SSLContext context, SSLParameters parameters) {
    */
   public static Supplier<ClientTls> ofClient(
       TlsSettings settings, boolean isUnverified, CertificateWatch watch) throws TlsFileException {
-    if (isUnverified) {
-      return watch.add(CertificateFiles.of("Outgoing TLS", settings, () -> unverified(settings)));
-    }
-    return watch.add(
-        CertificateFiles.of(
-            "Outgoing TLS",
-            settings,
-            () -> settings.tlsCert().isEmpty() ? of(settings) : withCertificate(settings)));
+    CertificateFiles.Loader<ClientTls> loader =
+        () -> presenting(settings, isUnverified ? KeyMaterial.trustAll() : trust(settings));
+    return watch.add(CertificateFiles.of("Outgoing TLS", settings, loader));
   }
 
-  private static ClientTls unverified(TlsSettings settings) throws TlsFileException {
-    TrustManager[] all = KeyMaterial.trustAll();
+  /** Presents the certificate of the settings, if they name one. */
+  private static ClientTls presenting(TlsSettings settings, TrustManager[] trust)
+      throws TlsFileException {
     return of(
         settings.tlsCert().isEmpty()
-            ? KeyMaterial.context(all)
-            : KeyMaterial.context(Path.of(settings.tlsCert()), Path.of(settings.tlsKey()), all),
+            ? KeyMaterial.context(trust)
+            : KeyMaterial.context(Path.of(settings.tlsCert()), Path.of(settings.tlsKey()), trust),
         settings);
   }
 

@@ -1,5 +1,6 @@
 package io.herald.broker.tls;
 
+import io.herald.common.concurrent.Failures;
 import io.netty.handler.ssl.NotSslRecordException;
 import java.nio.channels.ClosedChannelException;
 import java.security.cert.CertPathBuilderException;
@@ -17,10 +18,7 @@ public final class HandshakeFailure {
   }
 
   private static String reason(Throwable failure) {
-    Throwable first = failure; // use the root cause; wrappers add only class names
-    while (first.getCause() != null) {
-      first = first.getCause();
-    }
+    Throwable first = Failures.root(failure); // wrappers add only class names
     String message =
         Objects.requireNonNullElse(first.getMessage(), first.getClass().getSimpleName());
     // Omit Netty's error text: it quotes the non-TLS input, which may be a message body.

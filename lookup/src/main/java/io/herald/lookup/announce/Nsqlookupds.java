@@ -22,7 +22,7 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.Executor;
+import scala.concurrent.ExecutionContextExecutor;
 
 /**
  * The external nsqlookupds that list this node's topics and channels. Connects to them once the
@@ -107,7 +107,7 @@ public final class Nsqlookupds {
     return http;
   }
 
-  private Executor blocking() {
+  private ExecutionContextExecutor blocking() {
     return system.dispatchers().lookup(DispatcherSelector.blocking());
   }
 
@@ -145,13 +145,7 @@ public final class Nsqlookupds {
     isFollowing = led.isPresent() && !peers.isEmpty();
     if (isFollowing) {
       led.orElseThrow().update(System.nanoTime(), this::register, this::unregister);
-      var unused =
-          system
-              .scheduler()
-              .scheduleOnce(
-                  FOLLOW_INTERVAL,
-                  this::registerLed,
-                  system.dispatchers().lookup(DispatcherSelector.blocking()));
+      var unused = system.scheduler().scheduleOnce(FOLLOW_INTERVAL, this::registerLed, blocking());
     }
   }
 

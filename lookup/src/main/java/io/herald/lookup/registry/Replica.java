@@ -186,15 +186,9 @@ final class Replica {
   private void tidy(String topic, TopicRows rows, long upTo, Instant now) {
     TopicChange change = change(topic, now);
     change.forgetCovered(self);
-    rows.rows()
-        .forEach(
-            (row, life) -> {
-              if (life.added() <= upTo
-                  && TopicRows.isEphemeral(topic, row)
-                  && producersOf(topic, row).isEmpty()) {
-                change.removeRow(row);
-              }
-            });
+    rows.rows().keySet().stream()
+        .filter(row -> rows.life(row).added() <= upTo && isEmptyEphemeral(topic, row))
+        .forEach(change::removeRow);
     write(topic, change);
   }
 
@@ -210,13 +204,9 @@ final class Replica {
 
   private void removeRetired(String topic, TopicRows rows, long upTo, Instant now) {
     TopicChange change = change(topic, now);
-    rows.rows()
-        .forEach(
-            (row, life) -> {
-              if (life.retired() <= upTo && !rows.isShown(row, this::isPresent)) {
-                change.removeRow(row);
-              }
-            });
+    rows.rows().keySet().stream()
+        .filter(row -> rows.life(row).retired() <= upTo && !rows.isShown(row, this::isPresent))
+        .forEach(change::removeRow);
     write(topic, change);
   }
 
