@@ -21,7 +21,6 @@ import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -122,14 +121,10 @@ public interface Broker {
 
   /** The settings of a topic; empty if it does not exist. */
   default CompletionStage<Optional<ConfigShown>> config(TopicName topic) {
-    return ask(topic, new ShowConfig())
-        .thenApply(answers -> Optional.of(answers.as(ConfigShown.class).get(0)))
-        .exceptionallyCompose(
-            failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException rejection
-                        && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
-                    ? CompletableFuture.completedStage(Optional.empty())
-                    : CompletableFuture.failedStage(failure));
+    return BrokerException.recover(
+        ask(topic, new ShowConfig()).thenApply(ConfigShown::in).thenApply(Optional::of),
+        BrokerException.Reason.TOPIC_NOT_FOUND,
+        Optional.empty());
   }
 
   /**
@@ -161,17 +156,17 @@ public interface Broker {
    *
    * @return the result from each partition; fails if any partition rejects the request or times out
    */
-  CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request);
+  default CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
+    return ask(topic, request, Cancellation.NONE);
+  }
 
   /**
    * Sends a request that can be canceled. On cancellation, the partitions abandon a query, and a
    * {@linkplain TopicRequest#isConditional conditional} change is dropped if it is still waiting
    * for its topic. Any other change runs to completion.
    */
-  default CompletionStage<PartitionResults> ask(
-      TopicName topic, TopicRequest request, Cancellation cancellation) {
-    return ask(topic, request);
-  }
+  CompletionStage<PartitionResults> ask(
+      TopicName topic, TopicRequest request, Cancellation cancellation);
 
   /** Applies a change to a topic or channel, such as a pause. */
   default CompletionStage<Done> change(TopicName topic, Change change) {

@@ -745,11 +745,6 @@ public final class LocalBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
-    return ask(topic, request, Cancellation.NONE);
-  }
-
-  @Override
   public CompletionStage<PartitionResults> ask(
       TopicName topic, TopicRequest request, Cancellation cancellation) {
     if (!directory.has(request.format())) {

@@ -9,6 +9,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.topic.Topics;
+import io.herald.common.concurrent.Failures;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -62,7 +63,7 @@ record TopicRequests(
     return AskPattern.askWithStatus(topics, command::apply, timeout, system.scheduler())
         .exceptionallyAsync(
             failure -> {
-              Throwable cause = BrokerException.unwrap(failure);
+              Throwable cause = Failures.unwrap(failure);
               if (cause instanceof TimeoutException) {
                 throw timeoutError(isChange, timeout);
               }

@@ -193,7 +193,8 @@ final class MemoryBroker implements Broker {
   }
 
   @Override
-  public CompletionStage<PartitionResults> ask(TopicName topic, TopicRequest request) {
+  public CompletionStage<PartitionResults> ask(
+      TopicName topic, TopicRequest request, Cancellation cancellation) {
     return CompletableFuture.failedStage(
         new BrokerException(Reason.NOT_AVAILABLE, "there are no partitions here"));
   }

@@ -115,9 +115,7 @@ final class Backlog {
         .ask(topic, new AwaitChannels())
         .handleAsync(
             (results, failure) -> {
-              boolean isDeleted =
-                  BrokerException.unwrap(failure) instanceof BrokerException rejection
-                      && rejection.reason() == Reason.TOPIC_NOT_FOUND;
+              boolean isDeleted = BrokerException.hasReason(failure, Reason.TOPIC_NOT_FOUND);
               if (failure != null && !isDeleted) {
                 throw new CompletionException(failure);
               }

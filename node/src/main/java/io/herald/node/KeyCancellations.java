@@ -18,6 +18,7 @@ import io.herald.cluster.membership.ClusterView.Member;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.concurrent.Failures;
 import io.herald.config.Endpoint;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -58,7 +59,7 @@ record KeyCancellations(ActorSystem<?> system, ClusterView cluster) implements O
   private static Canceled reply(Throwable failure) {
     return new Canceled(
         Optional.ofNullable(failure)
-            .map(BrokerException::unwrap)
+            .map(Failures::unwrap)
             .filter(
                 cause -> !(cause instanceof BrokerException it && it.reason() == TOPIC_NOT_FOUND))
             .map(cause -> "responded: " + cause.getMessage()));

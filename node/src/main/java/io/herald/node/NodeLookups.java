@@ -145,8 +145,7 @@ final class NodeLookups implements KnownChannels {
                     spec.partitions(), spec.keyPartitions(), spec.isOrdered(), List.of()))
         .exceptionallyCompose(
             failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException rejection
-                        && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                BrokerException.hasReason(failure, BrokerException.Reason.TOPIC_NOT_FOUND)
                     ? CompletableFuture.completedStage(Partitions.NONE)
                     : CompletableFuture.failedStage(failure));
   }

@@ -95,8 +95,7 @@ public final class TopicSettingsSync {
         .thenApply(shown -> inheritable(broker.stats().topics().get(topic), shown.config()))
         .exceptionally(
             failure ->
-                BrokerException.unwrap(failure) instanceof BrokerException rejection
-                        && rejection.reason() == BrokerException.Reason.TOPIC_NOT_FOUND
+                BrokerException.hasReason(failure, BrokerException.Reason.TOPIC_NOT_FOUND)
                     ? Listing.NONE
                     : Listing.incomplete(system.address() + ": " + failure.getMessage()));
   }

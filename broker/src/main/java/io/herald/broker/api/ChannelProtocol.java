@@ -97,11 +97,7 @@ public final class ChannelProtocol {
    * @param partitions the number of the topic's partitions, including any overflow partition
    */
   public record Configured(TopicSettings topic, ChannelSettings channel, int partitions)
-      implements Command {
-    public Configured(TopicSettings topic, ChannelSettings channel) {
-      this(topic, channel, 1);
-    }
-  }
+      implements Command {}
 
   /**
    * Stops the channel so that it can move to another node. The channel first stores its progress

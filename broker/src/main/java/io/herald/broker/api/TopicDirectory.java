@@ -61,11 +61,6 @@ public final class TopicDirectory {
       this(name, spec, ordersByKey, settings, List.copyOf(partitions), nearest(partitions));
     }
 
-    /** A topic with the default settings, in which no channel sets {@code order-by}. */
-    public OpenTopic(TopicName name, TopicSpec spec, List<PartitionRef> partitions) {
-      this(name, spec, spec.isOrdered(), TopicSettings.DEFAULTS, partitions);
-    }
-
     private static List<PartitionRef> nearest(List<PartitionRef> partitions) {
       List<PartitionRef> normal = partitions.stream().filter(each -> !each.isOverflow()).toList();
       List<PartitionRef> local = normal.stream().filter(PartitionRef::isLocal).toList();

@@ -78,11 +78,7 @@ public final class TopicProtocol {
    * @param needsSpace if true, the topic is not created while the disk is full
    */
   public record Attach(boolean create, TopicSpec spec, ActorRef<Notice> user, boolean needsSpace)
-      implements Command, NodeMessage {
-    public Attach(boolean create, TopicSpec spec, ActorRef<Notice> user) {
-      this(create, spec, user, false);
-    }
-  }
+      implements Command, NodeMessage {}
 
   /**
    * Requests the topic's state. It is sent when a partition starts, and while a topic is deleted.

@@ -40,16 +40,7 @@ public final class TopicsProtocol {
       FramedMessages layout,
       Cancellation cancellation,
       ActorRef<StatusReply<Published>> replyTo)
-      implements Command {
-    public Publish(
-        TopicName topic,
-        String key,
-        int partition,
-        FramedMessages layout,
-        ActorRef<StatusReply<Published>> replyTo) {
-      this(topic, key, partition, layout, Cancellation.NONE, replyTo);
-    }
-  }
+      implements Command {}
 
   /**
    * Subscribes a connection; creates the topic and channel if necessary.
@@ -65,10 +56,6 @@ public final class TopicsProtocol {
       Subscriber consumer,
       IntPredicate reserve)
       implements Command {
-    public Subscribe(
-        TopicName topic, ChannelName channel, Subscriber consumer, IntPredicate reserve) {
-      this(topic, channel, ClientCommand.NO_PARTITION, consumer, reserve);
-    }
 
     public boolean isForAll() {
       return partition == ClientCommand.NO_PARTITION;

@@ -50,11 +50,6 @@ public final class Authenticator implements AutoCloseable {
     this.servers = servers;
   }
 
-  /** An authenticator with no callers file or auth servers, for ports that admit every client. */
-  public static Authenticator none() {
-    return new Authenticator(Optional.empty(), Optional.empty());
-  }
-
   /** The authenticator of a standalone nsqlookupd or nsqadmin, which accepts no credentials. */
   public static Authenticator standalone(Settings settings) {
     return new Authenticator(

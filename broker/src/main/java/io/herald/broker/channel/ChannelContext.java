@@ -17,6 +17,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.stats.Discards;
 import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.concurrent.Failures;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
 import java.time.Duration;
@@ -88,7 +89,7 @@ record ChannelContext(
       return;
     } else if (BrokerException.decodingProblem(failure).isPresent()) {
       hasRead(failure);
-    } else if (BrokerException.unwrap(failure) instanceof IOException unreadable) {
+    } else if (Failures.unwrap(failure) instanceof IOException unreadable) {
       StoreErrorLog.report(
           spec.toString(), "cannot read stored messages: " + FileErrors.describe(unreadable));
     } else {

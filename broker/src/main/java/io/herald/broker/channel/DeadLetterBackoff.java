@@ -2,6 +2,7 @@ package io.herald.broker.channel;
 
 import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.retry.Backoff;
 import java.time.Duration;
 import java.util.Collections;
@@ -58,7 +59,7 @@ final class DeadLetterBackoff {
   }
 
   private static boolean isRejection(Throwable failure) {
-    return BrokerException.unwrap(failure) instanceof BrokerException rejection
+    return Failures.unwrap(failure) instanceof BrokerException rejection
         && switch (rejection.reason()) {
           case OUTCOME_UNKNOWN, NOT_AVAILABLE, EXITING -> false;
           default -> true;

@@ -9,11 +9,13 @@ import io.herald.broker.delivery.PendingDeadLetters;
 import io.herald.broker.read.ChannelReader;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.PartitionResults;
 import io.herald.broker.request.Published;
 import io.herald.broker.request.Reconfiguration.CreateChannel;
 import io.herald.cluster.runtime.ClientMemory;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -286,12 +288,13 @@ final class DeadLetterPublisher implements MessageFetch.Receiver, ChannelParts.P
             done ->
                 context.askTopics(
                     replyTo ->
-                        new TopicsProtocol.Publish(to, key, PartitionChoice.ANY, layout, replyTo)));
+                        new TopicsProtocol.Publish(
+                            to, key, PartitionChoice.ANY, layout, Cancellation.NONE, replyTo)));
   }
 
   /** Turns an unknown outcome of creating the topic into a rejection: no dead letter was sent. */
   private static Throwable beforeStoring(Throwable failure) {
-    return BrokerException.unwrap(failure) instanceof BrokerException rejection
+    return Failures.unwrap(failure) instanceof BrokerException rejection
             && rejection.reason() == Reason.OUTCOME_UNKNOWN
         ? BrokerException.notStored(rejection.getMessage())
         : failure;
@@ -326,7 +329,7 @@ final class DeadLetterPublisher implements MessageFetch.Receiver, ChannelParts.P
     }
     rounds.failed();
     if (backoff.failed(failure)) {
-      returnToChannel(to, BrokerException.unwrap(failure).getMessage());
+      returnToChannel(to, Failures.unwrap(failure).getMessage());
     }
     context.after(backoff.delay(), this::endBackoff);
   }

@@ -45,6 +45,7 @@ import io.herald.broker.transport.TlsLayer;
 import io.herald.broker.transport.TransportLayer;
 import io.herald.cluster.node.Rejections.Reason;
 import io.herald.cluster.runtime.ClientMemory;
+import io.herald.common.concurrent.Failures;
 import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.command.ClientCommand.Auth;
 import io.herald.protocol.command.ClientCommand.Cls;
@@ -716,7 +717,7 @@ final class ConnectionSession {
                 (done, failure) -> {
                   if (failure == null) {
                     self.tell(Administered.INSTANCE);
-                  } else if (BrokerException.unwrap(failure) instanceof BrokerException rejection) {
+                  } else if (Failures.unwrap(failure) instanceof BrokerException rejection) {
                     self.tell(new CommandFailed(rejection));
                   } else {
                     self.tell(new CommandFailed(BrokerException.unknown(failure.toString())));

@@ -39,6 +39,7 @@ import io.herald.cluster.runtime.Timeouts;
 import io.herald.common.format.DataFormat;
 import io.herald.common.text.GoDuration;
 import io.herald.config.BrokerSettings;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.MessageFrame;
 import io.herald.protocol.name.ChannelName;
@@ -297,6 +298,7 @@ public final class PolledConsumer extends AbstractOnMessageBehavior<Object> {
         new TopicsProtocol.Subscribe(
             request.topic(),
             request.channel(),
+            ClientCommand.NO_PARTITION,
             subscriber(),
             count ->
                 unforeseen.tryGrow(Part.SUBSCRIPTION, heapBytes(count) - heapBytes(partitions))));

@@ -32,7 +32,6 @@ import io.herald.protocol.name.TopicName;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
@@ -157,10 +156,12 @@ public final class ImportService {
   }
 
   private CompletionStage<Status> status(Target target, int partition) {
-    return broker
-        .ask(target.topic, new DescribePartition())
-        .thenApply(all -> status(target, all.as(PartitionDescription.class), partition))
-        .exceptionallyCompose(failure -> recover(failure, Reason.TOPIC_NOT_FOUND, Status.MISSING));
+    return BrokerException.recover(
+        broker
+            .ask(target.topic, new DescribePartition())
+            .thenApply(all -> status(target, all.as(PartitionDescription.class), partition)),
+        Reason.TOPIC_NOT_FOUND,
+        Status.MISSING);
   }
 
   private static Status status(Target target, Map<Integer, PartitionDescription> all, int index) {
@@ -199,10 +200,9 @@ public final class ImportService {
   }
 
   private CompletionStage<Done> create(TopicName topic, ChannelName channel) {
-    return broker
-        .change(topic, new CreateChannel(channel, List.of(new PartitionOffset(PARTITION, 0))))
-        .exceptionallyCompose(
-            failure -> recover(failure, Reason.CHANNEL_EXISTS, Done.getInstance()));
+    var create = new CreateChannel(channel, List.of(new PartitionOffset(PARTITION, 0)));
+    return BrokerException.recover(
+        broker.change(topic, create), Reason.CHANNEL_EXISTS, Done.getInstance());
   }
 
   private CompletionStage<Done> pause(Target target) {
@@ -321,12 +321,5 @@ public final class ImportService {
 
   private static CompletionStage<Done> done() {
     return completedFuture(Done.getInstance());
-  }
-
-  private static <T> CompletionStage<T> recover(Throwable failure, Reason expected, T result) {
-    return BrokerException.unwrap(failure) instanceof BrokerException error
-            && error.reason() == expected
-        ? completedFuture(result)
-        : CompletableFuture.failedFuture(failure);
   }
 }

@@ -11,12 +11,12 @@ import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.PartitionProtocol.Forwarder;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.delivery.DedupWindow;
-import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.FindKeys;
 import io.herald.broker.request.FindKeys.KeysFound;
 import io.herald.broker.request.PartitionResults;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.concurrent.Failures;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.Marks.Marker;
 import io.herald.protocol.message.MessageId;
@@ -203,7 +203,7 @@ final class AppendChecks {
       store.accept(append.withReplyTo(0, log.context.getSystem().ignoreRef()));
     }
     append.failWithUnknownOutcome(
-        "not all nodes have canceled the key: " + BrokerException.unwrap(failure).getMessage());
+        "not all nodes have canceled the key: " + Failures.unwrap(failure).getMessage());
   }
 
   /** Returns the appends to their publishers, because the partition has stopped. */

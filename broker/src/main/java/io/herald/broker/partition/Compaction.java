@@ -7,8 +7,8 @@ import io.herald.broker.api.NeededMessages;
 import io.herald.broker.partition.SegmentPlanner.Compact;
 import io.herald.broker.partition.SegmentPlanner.Needs;
 import io.herald.broker.partition.SegmentPlanner.Usage;
-import io.herald.broker.request.BrokerException;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.persistence.partition.ManifestEvent.CarryOverStarted;
 import io.herald.persistence.partition.ManifestEvent.SegmentsCarriedOver;
 import io.herald.persistence.partition.Segment;
@@ -164,7 +164,7 @@ final class Compaction {
 
   /** Logs a failed compaction. Retries are frequent, so only the first failure is a warning. */
   private void logFailure(Throwable failure) {
-    if (isFailing || log.isDown() || !(BrokerException.unwrap(failure) instanceof IOException)) {
+    if (isFailing || log.isDown() || !(Failures.unwrap(failure) instanceof IOException)) {
       log.logger().debug("partition {}: cannot compact old segments", log.id, failure);
       return;
     }
@@ -173,7 +173,7 @@ final class Compaction {
         .warn(
             "partition {}: cannot compact old segments to reclaim their space; retrying: {}",
             log.id,
-            BrokerException.unwrap(failure).getMessage());
+            Failures.unwrap(failure).getMessage());
   }
 
   private void end() {

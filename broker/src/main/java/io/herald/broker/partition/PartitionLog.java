@@ -27,6 +27,7 @@ import io.herald.cluster.leadership.LeaderEpoch;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.runtime.Incident;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.config.StoreSettings;
@@ -827,7 +828,7 @@ final class PartitionLog implements PartitionHost.Log {
                     failure == null
                         ? new SegmentWritten(after)
                         : new SegmentWriteFailed(
-                            String.valueOf(BrokerException.unwrap(failure).getMessage()))));
+                            String.valueOf(Failures.unwrap(failure).getMessage()))));
     return null;
   }
 

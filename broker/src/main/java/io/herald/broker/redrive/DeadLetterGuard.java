@@ -5,11 +5,9 @@ import static io.herald.protocol.deadletter.DeadLetterTopic.REDRIVE;
 import io.herald.broker.Broker;
 import io.herald.broker.auth.Caller;
 import io.herald.broker.request.ShowConfig.ConfigShown;
-import io.herald.config.ChannelSettings;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
-import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
 /**
@@ -60,7 +58,7 @@ public final class DeadLetterGuard {
   private static Use use(TopicName topic, TopicName source, ConfigShown shown, Use known) {
     Use use = known;
     for (ChannelName channel : shown.channels()) {
-      String named = ChannelSettings.of(shown.values(Optional.of(channel))).deadLetterTopic();
+      String named = shown.settings(channel).deadLetterTopic();
       if (use != Use.NAMED && DeadLetterTopic.of(source, channel, named).equals(topic)) {
         use = named.isEmpty() ? Use.BY_DEFAULT : Use.NAMED;
       }

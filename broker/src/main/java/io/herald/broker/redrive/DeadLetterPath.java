@@ -3,7 +3,6 @@ package io.herald.broker.redrive;
 import io.herald.broker.Broker;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
-import io.herald.config.ChannelSettings;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -70,15 +69,14 @@ public final class DeadLetterPath {
     }
     return broker
         .ask(step.to(), new ShowConfig())
-        .thenAccept(answers -> addAll(step, answers.as(ConfigShown.class).get(0)))
+        .thenAccept(answers -> addAll(step, ConfigShown.in(answers)))
         .exceptionally(notThere -> null) // most dead-letter topics do not exist yet
         .thenCompose(done -> follow());
   }
 
   private void addAll(Step step, ConfigShown shown) {
     for (ChannelName channel : shown.channels()) {
-      ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
-      add(step, step.to(), channel, settings.deadLetterTopic());
+      add(step, step.to(), channel, shown.settings(channel).deadLetterTopic());
     }
   }
 }

@@ -10,7 +10,6 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.PartitionRequest;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
-import io.herald.config.ChannelSettings;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.DeadLetterParser;
 import io.herald.protocol.deadletter.DeadLetterTopic;
@@ -138,28 +137,17 @@ public final class DeadLetterScan {
     parser = new DeadLetterParser(receiver.needsBodies() || filter.content().needsBodies());
     return broker
         .ask(topic, new ShowConfig())
-        .thenCompose(answers -> locate(answers.as(ConfigShown.class).get(0)))
+        .thenCompose(answers -> locate(ConfigShown.in(answers).requireChannel(channel)))
         .thenCompose(this::begin);
   }
 
   /** Reads the offset range of each dead-letter partition; empty if that topic does not exist. */
   private CompletionStage<SortedMap<Integer, DeadLettersRead>> locate(ConfigShown shown) {
-    if (!shown.channels().contains(channel)) {
-      throw BrokerException.noChannel();
-    }
-
-    ChannelSettings settings = ChannelSettings.of(shown.config().of(channel).byName());
-    deadLetterTopic = DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
-    return read(PartitionRequest.ALL, 0, 0)
-        .exceptionallyCompose(
-            failure -> {
-              Throwable cause = BrokerException.unwrap(failure);
-              return cause instanceof BrokerException error
-                      && (error.reason() == Reason.TOPIC_NOT_FOUND
-                          || error.reason() == Reason.CHANNEL_NOT_FOUND)
-                  ? CompletableFuture.completedFuture(new TreeMap<>())
-                  : CompletableFuture.failedFuture(cause);
-            });
+    deadLetterTopic = DeadLetterTopic.of(topic, channel, shown.settings(channel).deadLetterTopic());
+    var ofTopic =
+        BrokerException.recover(
+            read(PartitionRequest.ALL, 0, 0), Reason.TOPIC_NOT_FOUND, new TreeMap<>());
+    return BrokerException.recover(ofTopic, Reason.CHANNEL_NOT_FOUND, new TreeMap<>());
   }
 
   private CompletionStage<SortedMap<Integer, DeadLettersRead>> read(

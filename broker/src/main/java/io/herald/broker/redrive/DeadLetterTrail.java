@@ -18,7 +18,6 @@ import io.herald.broker.request.PartitionResult;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.config.ChannelSettings;
 import io.herald.protocol.deadletter.DeadLetter;
 import io.herald.protocol.deadletter.DeadLetterTopic;
 import io.herald.protocol.message.MessageId;
@@ -62,9 +61,8 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
     return ask(topic, new ShowConfig(), ConfigShown.class)
         .thenCompose(
             shown -> {
-              ChannelSettings settings =
-                  ChannelSettings.of(shown.get(0).config().of(channel).byName());
-              TopicName dead = DeadLetterTopic.of(topic, channel, settings.deadLetterTopic());
+              String named = shown.get(0).settings(channel).deadLetterTopic();
+              TopicName dead = DeadLetterTopic.of(topic, channel, named);
               MessageFilter filter =
                   MessageFilter.containing(DeadLetter.jsonPrefix(topic, channel, message.id()));
               Instant from = message.storedAt();
@@ -131,7 +129,7 @@ public record DeadLetterTrail(Broker broker, Executor executor) {
                     .thenCompose(
                         shown -> {
                           int partition =
-                              Redrive.partitionOf(letter, stored.key(), shown.get(0).spec());
+                              Copy.partition(letter.id(), stored.key(), shown.get(0).spec());
                           return either(
                               redrivenMillis == 0
                                   ? nothing()

@@ -10,7 +10,6 @@ import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.ShowConfig;
 import io.herald.broker.request.ShowConfig.ConfigShown;
-import io.herald.config.ChannelSettings;
 import io.herald.persistence.cursor.CursorState.Seeks;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.deadletter.DeadLetter;
@@ -137,45 +136,34 @@ public final class Redrive implements DeadLetterScan.Visitor {
         .ask(topic, new ShowConfig())
         .thenCompose(
             answers -> {
-              ConfigShown source = answers.as(ConfigShown.class).get(0);
-              if (scan.hasUnreadable() && isOrdered(source)) {
+              ConfigShown source = ConfigShown.in(answers);
+              if (scan.hasUnreadable() && source.isOrdered(channel)) {
                 throw unreadable(deadLetterTopic, redriven - letters.size());
               }
+              TopicSpec spec = source.requireChannel(channel).spec();
               CompletionStage<?> sofar = CompletableFuture.completedFuture(null);
-              for (var batch : byPartition(letters, source).entrySet()) {
-                Batch next =
-                    new Batch(deadLetterTopic, round.seeks(), batch.getKey(), batch.getValue());
+              for (var batch : copies(letters, deadLetterTopic, round.seeks(), spec).entrySet()) {
                 sofar =
                     sofar
-                        .thenCompose(done -> publish(next))
-                        .thenCompose(done -> finish(next, partition));
+                        .thenCompose(done -> publish(batch.getKey(), batch.getValue()))
+                        .thenCompose(done -> finish(deadLetterTopic, partition, batch.getValue()));
               }
               return sofar;
             });
   }
 
-  private boolean isOrdered(ConfigShown source) {
-    ChannelSettings settings = ChannelSettings.of(source.config().of(channel).byName());
-    return settings.effectiveOrderBy(source.hasOrderedTopic()).isSet();
-  }
-
-  private SortedMap<Integer, List<Selected>> byPartition(
-      List<Selected> letters, ConfigShown source) {
-    if (!source.channels().contains(channel)) {
-      throw BrokerException.noChannel();
-    }
-    TopicSpec spec = source.spec();
-    SortedMap<Integer, List<Selected>> batches = new TreeMap<>();
+  /** The copies of the dead letters, by the partition to which they return. */
+  private static SortedMap<Integer, List<Copy>> copies(
+      List<Selected> letters, TopicName deadLetterTopic, Seeks seeks, TopicSpec spec) {
+    SortedMap<Integer, List<Copy>> batches = new TreeMap<>();
     for (Selected each : letters) {
-      int existing = partitionOf(each.letter(), each.message().key(), spec);
-      batches.computeIfAbsent(existing, any -> new ArrayList<>()).add(each);
+      DedupKey once = key(deadLetterTopic, seeks, each.message.id());
+      int existing = Copy.partition(each.letter.id(), each.message.key(), spec);
+      batches
+          .computeIfAbsent(existing, any -> new ArrayList<>())
+          .add(new Copy(each.message, each.letter.failed(), once));
     }
     return batches;
-  }
-
-  /** The partition to which a dead letter with this partition key returns. */
-  static int partitionOf(DeadLetter letter, String key, TopicSpec spec) {
-    return Copy.partition(letter.id(), key, spec);
   }
 
   /**
@@ -188,37 +176,22 @@ public final class Redrive implements DeadLetterScan.Visitor {
     return DedupKey.of(deadLetterTopic + "\n" + letterId + "\n" + generation).asAutomatic();
   }
 
-  private CompletionStage<Void> publish(Batch batch) {
+  private CompletionStage<Void> publish(int partition, List<Copy> batch) {
     return Copy.store(
-            batch.copies(),
+            batch,
             copies ->
                 broker.publishTo(
                     topic,
-                    batch.partition(),
+                    partition,
                     Copy.bodies(copies),
                     Copy.metadata(PublishMetadata.UNKNOWN, channel, copies),
                     Cancellation.NONE))
         .thenAccept(duplicates -> redriven -= duplicates);
   }
 
-  private CompletionStage<?> finish(Batch batch, int partition) {
-    List<Long> offsets =
-        batch.letters().stream().map(each -> MessageId.offset(each.message().id())).toList();
+  private CompletionStage<?> finish(TopicName deadLetterTopic, int partition, List<Copy> batch) {
+    List<Long> offsets = batch.stream().map(each -> MessageId.offset(each.source().id())).toList();
     var finish = new FinishDeadLetters(partition, REDRIVE, offsets);
-    return BrokerException.afterStoring(
-        broker.ask(batch.deadLetterTopic(), finish, Cancellation.NONE));
-  }
-
-  /** Dead letters of one round that return to the same partition. */
-  private record Batch(
-      TopicName deadLetterTopic, Seeks seeks, int partition, List<Selected> letters) {
-    List<Copy> copies() {
-      return letters.stream().map(this::copy).toList();
-    }
-
-    private Copy copy(Selected of) {
-      DedupKey once = key(deadLetterTopic, seeks, of.message().id());
-      return new Copy(of.message(), of.letter().failed(), once);
-    }
+    return BrokerException.afterStoring(broker.ask(deadLetterTopic, finish, Cancellation.NONE));
   }
 }

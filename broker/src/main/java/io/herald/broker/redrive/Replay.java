@@ -23,7 +23,6 @@ import io.herald.broker.seek.FindPosition;
 import io.herald.broker.seek.SeekTarget;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.Timeouts;
-import io.herald.config.ChannelSettings;
 import io.herald.protocol.message.DedupKey;
 import io.herald.protocol.message.MessageBatch.Deferrals;
 import io.herald.protocol.message.PublishMetadata;
@@ -144,23 +143,14 @@ public final class Replay {
     return broker
         .ask(request.topic, new ShowConfig())
         .thenApplyAsync(
-            answers -> {
-              ConfigShown shown = answers.as(ConfigShown.class).get(0);
-              if (!shown.channels().contains(request.channel)) {
-                throw BrokerException.noChannel();
-              }
-              return shown;
-            },
-            executor);
+            answers -> ConfigShown.in(answers).requireChannel(request.channel), executor);
   }
 
   private void addWarnings(ConfigShown config) {
-    ChannelSettings settings = ChannelSettings.of(config.values(Optional.of(request.channel)));
-    if (settings.skip()) {
+    if (config.settings(request.channel).skip()) {
       warnings.add("the channel has skip=true, so it delivers none of the messages");
     }
-    if (config.spec().hasMovedKeys()
-        && settings.effectiveOrderBy(config.hasOrderedTopic()).isSet()) {
+    if (config.spec().hasMovedKeys() && config.isOrdered(request.channel)) {
       warnings.add(
           "the topic's keys were remapped; to keep their order, replay the times before and after"
               + " that separately");

@@ -1,13 +1,13 @@
 package io.herald.broker.request;
 
 import io.herald.cluster.node.NodeMessage;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.format.DataFormat;
 import io.herald.common.format.LaterFormatException;
 import io.herald.protocol.error.ErrorCode;
 import java.io.NotSerializableException;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 
 /** A request was rejected or has failed. This is not a crash, so it has no stack trace. */
@@ -119,16 +119,24 @@ public final class BrokerException extends RuntimeException implements NodeMessa
   public static <T> CompletionStage<T> afterStoring(CompletionStage<T> step) {
     return step.exceptionallyCompose(
         failure -> {
-          Throwable cause = unwrap(failure);
+          Throwable cause = Failures.unwrap(failure);
           return CompletableFuture.failedStage(
               cause instanceof BrokerException error ? error.afterStoring() : cause);
         });
   }
 
-  public static Throwable unwrap(Throwable failure) {
-    return failure instanceof CompletionException && failure.getCause() != null
-        ? unwrap(failure.getCause())
-        : failure;
+  /** Whether a future has failed for this reason; false for null. */
+  public static boolean hasReason(Throwable failure, Reason reason) {
+    return Failures.unwrap(failure) instanceof BrokerException error && error.reason == reason;
+  }
+
+  /** Completes with {@code result} if the step fails for the {@code expected} reason. */
+  public static <T> CompletionStage<T> recover(CompletionStage<T> step, Reason expected, T result) {
+    return step.exceptionallyCompose(
+        failure ->
+            hasReason(failure, expected)
+                ? CompletableFuture.completedStage(result)
+                : CompletableFuture.failedStage(failure));
   }
 
   /** Why a stored event is intact but cannot be decoded, if that has caused the failure. */

@@ -5,6 +5,7 @@ import akka.actor.typed.ActorRef;
 import akka.pattern.StatusReply;
 import io.herald.broker.archive.NodeArchive;
 import io.herald.broker.request.BrokerException.Reason;
+import io.herald.common.concurrent.Failures;
 import io.herald.persistence.archive.ArchiveException;
 import io.herald.persistence.journal.FileErrors;
 import java.io.IOException;
@@ -53,7 +54,7 @@ public final class ReplyTarget {
     send(
         new PartitionReply.Rejected(
             partition,
-            BrokerException.unwrap(failure) instanceof BrokerException error
+            Failures.unwrap(failure) instanceof BrokerException error
                 ? error
                 : new BrokerException(
                     Reason.NOT_AVAILABLE, "partition " + partition + describe(failure))));
@@ -68,7 +69,7 @@ public final class ReplyTarget {
     if (problem.isPresent()) {
       return " cannot read from the store: " + problem.get();
     }
-    return BrokerException.unwrap(failure) instanceof IOException unreadable
+    return Failures.unwrap(failure) instanceof IOException unreadable
         ? " cannot read from the store: " + FileErrors.describe(unreadable)
         : " failed";
   }

@@ -1,5 +1,6 @@
 package io.herald.broker.request;
 
+import io.herald.config.ChannelSettings;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.ChannelName;
@@ -26,6 +27,24 @@ public record ShowConfig() implements PartitionRequest, Retryable {
   /** The settings of a topic and its channels, with the names of all channels. */
   public record ConfigShown(Set<ChannelName> channels, TopicConfig config, TopicSpec spec)
       implements PartitionResult {
+    public static ConfigShown in(PartitionResults answers) {
+      return answers.as(ConfigShown.class).get(0);
+    }
+
+    public ConfigShown requireChannel(ChannelName channel) {
+      if (!channels.contains(channel)) {
+        throw BrokerException.noChannel();
+      }
+      return this;
+    }
+
+    public ChannelSettings settings(ChannelName channel) {
+      return ChannelSettings.of(config.of(channel).byName());
+    }
+
+    public boolean isOrdered(ChannelName channel) {
+      return settings(channel).effectiveOrderBy(hasOrderedTopic()).isSet();
+    }
 
     public int partitions() {
       return spec.partitions();

@@ -17,6 +17,7 @@ import io.herald.broker.shard.PartitionEntity.Inspected;
 import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.retry.Backoff;
 import io.herald.common.retry.LogLimit;
 import io.herald.persistence.partition.PartitionId;
@@ -139,7 +140,7 @@ final class RecoveredShard {
                     if (ending != null) {
                       LOG.warn(
                           "Cannot list the partitions of a recovered Raft group's topics; retrying: {}{}",
-                          BrokerException.unwrap(failure).toString(),
+                          Failures.unwrap(failure).toString(),
                           ending);
                     }
                     system

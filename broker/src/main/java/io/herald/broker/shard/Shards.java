@@ -36,6 +36,7 @@ import io.herald.cluster.routing.ShardHost;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.RandomName;
 import io.herald.cluster.runtime.Timeouts;
+import io.herald.common.concurrent.Failures;
 import io.herald.config.Endpoint;
 import io.herald.persistence.partition.ManifestEvent;
 import io.herald.persistence.partition.ManifestState;
@@ -306,8 +307,7 @@ public final class Shards implements Topics.Router, Topic.Host {
               (state, failure) ->
                   unreadable(
                       TopicOrPartition.of(topic),
-                      Optional.ofNullable(failure)
-                          .map(it -> BrokerException.unwrap(it).getMessage())));
+                      Optional.ofNullable(failure).map(it -> Failures.unwrap(it).getMessage())));
     } else if (isListed && stored.phase() == TopicState.Phase.NONE) {
       // A crash has left the topic's event log empty. Re-create the topic, because clients may
       // already have found it through lookup.

@@ -200,16 +200,10 @@ final class TopicGateway extends AbstractOnMessageBehavior<Object> {
     Set<Request> missing = new LinkedHashSet<>();
     ActorRef<Object> self = getContext().getSelf();
     if (topic == null) {
-      missing.add(
-          new Request(
-              TopicOrPartition.of(name),
-              creation
-                  .map(
-                      it ->
-                          new TopicProtocol.Attach(true, it.spec(), self.narrow(), it.needsSpace()))
-                  .orElseGet(
-                      () ->
-                          new TopicProtocol.Attach(false, TopicSpec.UNSPECIFIED, self.narrow()))));
+      TopicSpec spec = creation.map(Topics.Creation::spec).orElse(TopicSpec.UNSPECIFIED);
+      boolean needsSpace = creation.filter(Topics.Creation::needsSpace).isPresent();
+      var attach = new TopicProtocol.Attach(creation.isPresent(), spec, self.narrow(), needsSpace);
+      missing.add(new Request(TopicOrPartition.of(name), attach));
     }
     partitions.forEach(
         (index, route) -> {

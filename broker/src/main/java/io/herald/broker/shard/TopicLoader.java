@@ -354,8 +354,8 @@ final class TopicLoader extends AbstractOnMessageBehavior<TopicLoader.Command> {
     Consumer<StatusReply<PartitionResults>> next =
         reply -> {
           if (reply.isSuccess()
-              || (reply.getError() instanceof BrokerException error
-                  && error.reason() == BrokerException.Reason.TOPIC_NOT_FOUND)) {
+              || BrokerException.hasReason(
+                  reply.getError(), BrokerException.Reason.TOPIC_NOT_FOUND)) {
             var unused =
                 activity
                     .started(start.topic(), start.isDue())

@@ -85,9 +85,6 @@ public final class MetricsHistory {
     }
   }
 
-  /** Maximum number of points in a series: one hour at a resolution of 10 s. */
-  public static final int POINTS_MAX = 360;
-
   /**
    * The response to {@code GET /stats/history}. All nodes use the same interval boundaries.
    *

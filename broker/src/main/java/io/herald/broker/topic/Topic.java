@@ -32,6 +32,7 @@ import io.herald.cluster.leadership.TopicOrPartition;
 import io.herald.cluster.node.NodeMessage;
 import io.herald.cluster.routing.ShardHost;
 import io.herald.cluster.runtime.NodeClock;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.format.DataFormat;
 import io.herald.lookup.announce.Listing;
 import io.herald.persistence.partition.PartitionId;
@@ -208,7 +209,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
       apply(new TopicLifecycle.Loaded(kept.state(), state));
       return;
     }
-    if (BrokerException.unwrap(failure) instanceof BrokerException rejection) {
+    if (Failures.unwrap(failure) instanceof BrokerException rejection) {
       host.tell(new ShardHost.Discard(key(), command -> reject(command, rejection)));
     }
     timers.startSingleTimer(new Resumed(this::repair), RETRY_DELAY);
@@ -310,7 +311,7 @@ public final class Topic extends AbstractOnMessageBehavior<Command> {
   }
 
   private void purgeLater(Throwable failure) {
-    String reason = BrokerException.unwrap(failure).getMessage();
+    String reason = Failures.unwrap(failure).getMessage();
     StoreErrorLog.report(TopicState.persistenceId(name), "could not be deleted: " + reason);
     timers.startSingleTimer(new Resumed(this::purge), RETRY_DELAY);
   }

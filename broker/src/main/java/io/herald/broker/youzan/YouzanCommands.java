@@ -24,7 +24,6 @@ import io.herald.broker.request.Retryable;
 import io.herald.broker.request.ShowConfig.ConfigShown;
 import io.herald.broker.seek.ChannelSeek;
 import io.herald.broker.seek.SeekTarget;
-import io.herald.config.ChannelSettings;
 import io.herald.config.OrderBy;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicState;
@@ -138,7 +137,7 @@ public final class YouzanCommands implements Administration {
   }
 
   private static boolean isOrdered(ConfigShown shown, Sub sub) {
-    return ChannelSettings.of(shown.values(Optional.of(sub.channel()))).orderBy().isSet();
+    return shown.settings(sub.channel()).orderBy().isSet();
   }
 
   /** Whether the topic exists, and its configuration meets a condition. */
@@ -154,8 +153,7 @@ public final class YouzanCommands implements Administration {
         .thenApply(exists -> Done.getInstance())
         .exceptionallyCompose(
             failure -> {
-              if (BrokerException.unwrap(failure) instanceof BrokerException rejection
-                  && rejection.reason() == Reason.PARTITION_NOT_FOUND) {
+              if (BrokerException.hasReason(failure, Reason.PARTITION_NOT_FOUND)) {
                 require(caller, Role.ADMIN, create.topic(), "adding partitions");
                 return broker
                     .expandTopic(create.topic(), count, false)

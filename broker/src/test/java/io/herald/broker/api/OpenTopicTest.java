@@ -7,6 +7,7 @@ import akka.actor.testkit.typed.javadsl.TestInbox;
 import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
+import io.herald.broker.topic.TopicFixtures;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.command.ClientCommand.PublishOptions;
 import io.herald.protocol.message.DedupKey;
@@ -25,7 +26,7 @@ class OpenTopicTest {
   }
 
   private static OpenTopic topic(boolean isOrdered, PartitionRef... usable) {
-    return new OpenTopic(ORDERS, new TopicSpec(3, isOrdered), List.of(usable));
+    return TopicFixtures.openTopic(ORDERS, new TopicSpec(3, isOrdered), List.of(usable));
   }
 
   private static PartitionRef partitionOfKey(OpenTopic topic, String key) {

@@ -180,7 +180,7 @@ class BatchSourceTest {
                 false,
                 Restores.NONE,
                 new CanceledKeys()),
-            new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
+            new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS, 1),
             new AtomicLong(),
             SoleLeader.INSTANCE,
             partition.ref()));

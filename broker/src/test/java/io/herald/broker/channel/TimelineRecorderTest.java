@@ -168,7 +168,7 @@ class TimelineRecorderTest {
                 world.shared,
                 new ChannelSpec(
                     world.id, NAME, 0, 0, true, false, false, Restores.NONE, new CanceledKeys()),
-                new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS),
+                new ChannelProtocol.Configured(TopicSettings.DEFAULTS, ChannelSettings.DEFAULTS, 1),
                 new AtomicLong(),
                 SoleLeader.INSTANCE,
                 kit.<PartitionProtocol.Command>createTestProbe().ref()));

@@ -57,7 +57,7 @@ class DeadLetterPublisherTest {
       world.start(false);
       world.open("c");
       TestConsumer c = world.subscribe("c", 60_000).ready(1);
-      c.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, once()));
+      c.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, once(), 1));
       world.publish("poison");
       c.requeue(c.next(), 0);
       TopicsProtocol.Publish first = expectLetter(topics);
@@ -178,7 +178,7 @@ class DeadLetterPublisherTest {
         PartitionWorld.embedded(directory, "orders", PartitionWorld.Limits.WIDE)) {
       world.start(false, "c");
       TestConsumer first = world.subscribe("c", 60_000).ready(1);
-      first.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, once()));
+      first.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, once(), 1));
       world.publish("innocent");
       first.next();
       first.interrupt();

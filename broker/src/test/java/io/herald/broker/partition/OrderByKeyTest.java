@@ -43,7 +43,7 @@ class OrderByKeyTest {
   }
 
   private void configure(TopicSettings topic, ChannelSettings channel) {
-    consumer.channel().tell(new ChannelProtocol.Configured(topic, channel));
+    consumer.channel().tell(new ChannelProtocol.Configured(topic, channel, 1));
   }
 
   private static String body(int key, int number) {

@@ -377,7 +377,7 @@ class TieringTest {
     awaitLocal(0);
     TestConsumer before = world.subscribe("c", LONG);
     var byKey = ChannelSettings.of(Map.of("order-by", "json:k"));
-    before.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, byKey));
+    before.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, byKey, 1));
     before.ready(7).next();
     archive.isDown = true;
     before.leave(); // the channel drops its cached batches
@@ -487,7 +487,7 @@ class TieringTest {
     awaitLocal(0);
     TestConsumer consumer = world.subscribe("c", LONG);
     var byKey = ChannelSettings.of(Map.of("order-by", "json:k"));
-    consumer.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, byKey));
+    consumer.channel().tell(new ChannelProtocol.Configured(TopicSettings.DEFAULTS, byKey, 1));
     consumer.ready(7).next();
     Await.until(
         "the others wait", () -> world.stats("c").total(Count.WAITING_FOR_KEY) == MESSAGES - 1);

@@ -10,7 +10,6 @@ import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicDirectory;
-import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionChoice;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.limit.Waiting;
@@ -18,6 +17,7 @@ import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
 import io.herald.broker.stats.BrokerStats;
+import io.herald.broker.topic.TopicFixtures;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -115,7 +115,7 @@ class PublisherTest {
 
   private void open() {
     directory.add(
-        new OpenTopic(
+        TopicFixtures.openTopic(
             ORDERS,
             new TopicSpec(1, false),
             List.of(new PartitionRef(0, partition.getRef(), true))),

@@ -12,13 +12,13 @@ import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.PartitionProtocol.Append;
 import io.herald.broker.api.TopicDirectory;
-import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.request.BrokerException;
 import io.herald.broker.request.BrokerException.Reason;
 import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Published;
+import io.herald.broker.topic.TopicFixtures;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.TopicName;
@@ -120,7 +120,8 @@ class WaitingPublishTest {
   private void open(int partitions, int available, TestInbox<PartitionProtocol.Command> at) {
     var partition = new PartitionRef(available, at.getRef(), true);
     directory.add(
-        new OpenTopic(ORDERS, new TopicSpec(partitions, false), List.of(partition)), () -> {});
+        TopicFixtures.openTopic(ORDERS, new TopicSpec(partitions, false), List.of(partition)),
+        () -> {});
   }
 
   private void start(int available) {

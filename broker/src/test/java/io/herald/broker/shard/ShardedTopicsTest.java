@@ -916,7 +916,9 @@ class ShardedTopicsTest {
 
   private StatusReply<Published> publishTo(int partition) {
     FramedMessages layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
-    return ask(replyTo -> new TopicsProtocol.Publish(ORDERS, "", partition, layout, replyTo));
+    return ask(
+        replyTo ->
+            new TopicsProtocol.Publish(ORDERS, "", partition, layout, Cancellation.NONE, replyTo));
   }
 
   private static void expectNoQuorum(StatusReply<?> reply) {
@@ -1084,7 +1086,9 @@ class ShardedTopicsTest {
     List<byte[]> bodies = List.of(body.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     FramedMessages layout = FramedMessages.of(bodies, 0, PublishMetadata.UNKNOWN);
     return ask(
-        replyTo -> new TopicsProtocol.Publish(ORDERS, "", PartitionChoice.ANY, layout, replyTo));
+        replyTo ->
+            new TopicsProtocol.Publish(
+                ORDERS, "", PartitionChoice.ANY, layout, Cancellation.NONE, replyTo));
   }
 
   private void expectDone(Function<ActorRef<StatusReply<Done>>, TopicsProtocol.Command> command) {

@@ -36,6 +36,7 @@ import io.herald.cluster.runtime.Timeouts;
 import io.herald.persistence.topic.PartitionOffset;
 import io.herald.persistence.topic.TopicConfig;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -262,7 +263,11 @@ class ConcurrentOperationsTest {
         send(
             to ->
                 new TopicsProtocol.Subscribe(
-                    TOPIC, CHANNELS.get(0), subscriber(to), count -> count < 4));
+                    TOPIC,
+                    CHANNELS.get(0),
+                    ClientCommand.NO_PARTITION,
+                    subscriber(to),
+                    count -> count < 4));
     assertThat(subscribed.receiveMessage(TIMEOUT).toString()).contains("low on memory");
     assertThat(check()).containsOnly(List.of());
   }
@@ -323,7 +328,7 @@ class ConcurrentOperationsTest {
       case CONFIGURE -> ask.apply(new Reconfiguration.ConfigChange(Optional.empty(), ttl));
       case PUBLISH -> {
         var layout = FramedMessages.of(List.of(new byte[40]), 0, PublishMetadata.UNKNOWN);
-        yield new TopicsProtocol.Publish(TOPIC, "", -1, layout, to.narrow());
+        yield new TopicsProtocol.Publish(TOPIC, "", -1, layout, Cancellation.NONE, to.narrow());
       }
       case DESCRIBE -> ask.apply(new DescribePartition());
       case CREATE_CHANNEL -> ask.apply(new Reconfiguration.CreateChannel(channel, List.of()));
@@ -343,7 +348,9 @@ class ConcurrentOperationsTest {
                       .map(end -> new Destination(end.partition(), end.offset(), Direction.FORWARD))
                       .toList(),
                   DiscardPolicy.CONFIRMED));
-      case SUBSCRIBE -> new TopicsProtocol.Subscribe(TOPIC, channel, subscriber(to), any -> true);
+      case SUBSCRIBE ->
+          new TopicsProtocol.Subscribe(
+              TOPIC, channel, ClientCommand.NO_PARTITION, subscriber(to), any -> true);
     };
   }
 

@@ -111,7 +111,8 @@ class FailingRequestTest {
 
   private void publish(TopicName topic) {
     var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
-    StatusReply<Published> reply = ask(to -> new TopicsProtocol.Publish(topic, "", -1, layout, to));
+    StatusReply<Published> reply =
+        ask(to -> new TopicsProtocol.Publish(topic, "", -1, layout, Cancellation.NONE, to));
     assertThat(reply.isSuccess()).as("published to %s: %s", topic, reply).isTrue();
   }
 

@@ -251,7 +251,9 @@ class InterruptedRedriveTest {
   private CompletableFuture<Published> publish(
       TopicName topic, List<byte[]> bodies, PublishMetadata metadata) {
     return send(
-        to -> new TopicsProtocol.Publish(topic, "", 0, FramedMessages.of(bodies, 0, metadata), to));
+        to ->
+            new TopicsProtocol.Publish(
+                topic, "", 0, FramedMessages.of(bodies, 0, metadata), Cancellation.NONE, to));
   }
 
   private CompletableFuture<PartitionResults> ask(TopicName topic, TopicRequest request) {

@@ -7,6 +7,7 @@ import io.herald.broker.api.FramedMessages;
 import io.herald.broker.api.TopicsProtocol;
 import io.herald.broker.partition.KnownChannels;
 import io.herald.broker.partition.PartitionWorld;
+import io.herald.broker.request.Cancellation;
 import io.herald.broker.request.Reconfiguration.AdoptChannels;
 import io.herald.broker.request.Reconfiguration.ConfigChange;
 import io.herald.broker.request.Reconfiguration.PauseChannel;
@@ -113,7 +114,9 @@ class NewTopicTest {
     var caller = world.kit.<StatusReply<?>>createTestProbe();
     var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
     TopicFixtures.embedded(world)
-        .tell(new TopicsProtocol.Publish(ORDERS, "", -1, layout, caller.ref().narrow()));
+        .tell(
+            new TopicsProtocol.Publish(
+                ORDERS, "", -1, layout, Cancellation.NONE, caller.ref().narrow()));
     assertThat(caller.receiveMessage(PartitionWorld.TIMEOUT).isSuccess()).isTrue();
   }
 

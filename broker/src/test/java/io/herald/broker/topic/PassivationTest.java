@@ -42,6 +42,7 @@ import io.herald.cluster.runtime.HeapBudget;
 import io.herald.config.Endpoint;
 import io.herald.persistence.journal.EmbeddedReadJournal;
 import io.herald.persistence.topic.TopicSpec;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
 import io.herald.protocol.name.TopicName;
@@ -306,7 +307,9 @@ class PassivationTest {
   private TestConsumer subscribe() {
     while (true) {
       var consumer = new TestConsumer(world, CHANNEL.value(), TIMEOUT.toMillis());
-      topics.tell(new TopicsProtocol.Subscribe(name, CHANNEL, consumer.consumer(), any -> true));
+      topics.tell(
+          new TopicsProtocol.Subscribe(
+              name, CHANNEL, ClientCommand.NO_PARTITION, consumer.consumer(), any -> true));
       if (consumer.connection.receiveMessage(TIMEOUT)
           instanceof ConnectionMessage.Subscribed reply) {
         consumer.connection.ref().tell(reply);
@@ -327,7 +330,9 @@ class PassivationTest {
         FramedMessages.of(
             List.of(body.getBytes(StandardCharsets.UTF_8)), 0, PublishMetadata.UNKNOWN);
     this.<Published>ask(
-        replyTo -> new TopicsProtocol.Publish(name, body, PartitionChoice.ANY, messages, replyTo));
+        replyTo ->
+            new TopicsProtocol.Publish(
+                name, body, PartitionChoice.ANY, messages, Cancellation.NONE, replyTo));
   }
 
   private void apply(TopicRequest request) {

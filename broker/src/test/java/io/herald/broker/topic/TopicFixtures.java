@@ -12,6 +12,7 @@ import io.herald.broker.partition.PartitionWorld;
 import io.herald.broker.shard.Shards;
 import io.herald.cluster.leadership.Leadership;
 import io.herald.cluster.leadership.SoleLeader;
+import io.herald.config.TopicSettings;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.protocol.name.TopicName;
 import java.util.List;
@@ -46,6 +47,11 @@ public final class TopicFixtures {
   /** Like the other overload, with the given available partitions. */
   public static void open(
       TopicDirectory directory, TopicName name, TopicSpec spec, PartitionRef... usable) {
-    directory.add(new OpenTopic(name, spec, List.of(usable)), () -> {});
+    directory.add(openTopic(name, spec, List.of(usable)), () -> {});
+  }
+
+  /** A topic with the default settings. */
+  public static OpenTopic openTopic(TopicName name, TopicSpec spec, List<PartitionRef> usable) {
+    return new OpenTopic(name, spec, spec.isOrdered(), TopicSettings.DEFAULTS, usable);
   }
 }

@@ -106,7 +106,7 @@ class TopicLifecycleTest {
   void aDeposedTopicTellsGatewaysAndPartitionsNothing() {
     World world = open();
     world.isLeader = false;
-    assertThat(world.topic.on(new Attach(false, TopicSpec.of(1), GATEWAY))).isEmpty();
+    assertThat(world.topic.on(new Attach(false, TopicSpec.of(1), GATEWAY, false))).isEmpty();
     assertThat(world.topic.on(new Describe(0, ANY.narrow()))).isEmpty();
   }
 
@@ -186,7 +186,7 @@ class TopicLifecycleTest {
 
   private World open() {
     World world = new World(1);
-    world.route(new Attach(true, TopicSpec.of(2), GATEWAY));
+    world.route(new Attach(true, TopicSpec.of(2), GATEWAY, false));
     world.settle();
     return world;
   }

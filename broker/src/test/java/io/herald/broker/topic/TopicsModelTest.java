@@ -24,7 +24,6 @@ import io.herald.broker.api.HeaderFilter;
 import io.herald.broker.api.PartitionProtocol;
 import io.herald.broker.api.Subscriber;
 import io.herald.broker.api.TopicDirectory;
-import io.herald.broker.api.TopicDirectory.OpenTopic;
 import io.herald.broker.api.TopicDirectory.PartitionRef;
 import io.herald.broker.api.TopicProtocol;
 import io.herald.broker.api.TopicsProtocol;
@@ -52,6 +51,7 @@ import io.herald.persistence.replicated.status.PeerDisks;
 import io.herald.persistence.topic.TopicEvent;
 import io.herald.persistence.topic.TopicSpec;
 import io.herald.persistence.topic.TopicState;
+import io.herald.protocol.command.ClientCommand;
 import io.herald.protocol.message.Headers;
 import io.herald.protocol.message.PublishMetadata;
 import io.herald.protocol.name.ChannelName;
@@ -261,7 +261,10 @@ class TopicsModelTest {
               to -> new TopicsProtocol.DeleteTopic(name, Cancellation.NONE, to.narrow()));
       case 4 -> {
         var layout = FramedMessages.of(List.of(new byte[1]), 0, PublishMetadata.UNKNOWN);
-        ask("publish", name, to -> new TopicsProtocol.Publish(name, "", -1, layout, to.narrow()));
+        ask(
+            "publish",
+            name,
+            to -> new TopicsProtocol.Publish(name, "", -1, layout, Cancellation.NONE, to.narrow()));
       }
       case 5 -> {
         ChannelName channel = new ChannelName("c");
@@ -270,7 +273,11 @@ class TopicsModelTest {
             name,
             to ->
                 new TopicsProtocol.Subscribe(
-                    name, channel, subscriber(watchable(to).narrow()), any -> true));
+                    name,
+                    channel,
+                    ClientCommand.NO_PARTITION,
+                    subscriber(watchable(to).narrow()),
+                    any -> true));
       }
       default -> {
         if (random.nextBoolean()) {
@@ -465,7 +472,8 @@ class TopicsModelTest {
         PartitionRef partition = new PartitionRef(0, actor.narrow(), true);
         tell(
             "is open",
-            new TopicsProtocol.Opened(new OpenTopic(name, TopicSpec.of(1), List.of(partition))));
+            new TopicsProtocol.Opened(
+                TopicFixtures.openTopic(name, TopicSpec.of(1), List.of(partition))));
       }
     }
 

@@ -6,10 +6,10 @@ import java.util.concurrent.CompletionException;
 public final class Failures {
   private Failures() {}
 
-  /** What a future has failed with, without the wrapper of a dependent stage; null stays null. */
+  /** What a future has failed with, without the wrappers of dependent stages; null stays null. */
   public static Throwable unwrap(Throwable failure) {
     boolean isWrapped = failure instanceof CompletionException && failure.getCause() != null;
-    return isWrapped ? failure.getCause() : failure;
+    return isWrapped ? unwrap(failure.getCause()) : failure;
   }
 
   public static Throwable root(Throwable failure) {

@@ -260,7 +260,7 @@ public final class SimulatedNode {
                   HeraldVersion.NSQ_VERSION,
                   () -> core.store().siteId().orElse(""),
                   Optional.empty(),
-                  Authenticator.none(),
+                  new Authenticator(Optional.empty(), Optional.empty()),
                   new YouzanCommands(broker)));
       http = HttpRuntime.of(system);
       HttpGate gate = HttpGate.open(system, settings);

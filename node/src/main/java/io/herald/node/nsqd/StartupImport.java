@@ -6,6 +6,7 @@ import io.herald.broker.imports.ImportService.Status;
 import io.herald.broker.imports.ImportService.StoreInfo;
 import io.herald.broker.imports.ImportService.Target;
 import io.herald.broker.request.BrokerException;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.file.FileStatus;
 import io.herald.common.format.LaterFormatException;
 import io.herald.config.LoadedSettings;
@@ -315,7 +316,7 @@ public final class StartupImport implements AutoCloseable {
         CompletableFuture.anyOf(shutdown, reply).join();
         return reply.join();
       } catch (CompletionException failure) {
-        if (BrokerException.unwrap(failure) instanceof BrokerException error) {
+        if (Failures.unwrap(failure) instanceof BrokerException error) {
           String problem = target + ": " + error.getMessage();
           throw switch (error.reason()) {
             case NOT_STORED, NOT_AVAILABLE, OUTCOME_UNKNOWN -> new Unavailable(problem);

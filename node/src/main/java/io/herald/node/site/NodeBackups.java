@@ -103,8 +103,7 @@ public final class NodeBackups implements NodeStatus.Points {
       var answers = broker.ask(new TopicName(topic), new ShowConfig()).toCompletableFuture().join();
       return Optional.of(answers.as(ConfigShown.class).get(0));
     } catch (CompletionException failure) {
-      if (BrokerException.unwrap(failure) instanceof BrokerException known
-          && known.reason() == BrokerException.Reason.TOPIC_NOT_FOUND) {
+      if (BrokerException.hasReason(failure, BrokerException.Reason.TOPIC_NOT_FOUND)) {
         return Optional.empty();
       }
       throw failure;

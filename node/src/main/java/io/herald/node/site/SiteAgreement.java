@@ -4,13 +4,13 @@ import akka.Done;
 import akka.actor.typed.ActorSystem;
 import akka.actor.typed.DispatcherSelector;
 import io.herald.broker.LocalBroker;
-import io.herald.broker.request.BrokerException;
 import io.herald.cluster.membership.SiteState;
 import io.herald.cluster.membership.SiteState.Phase;
 import io.herald.cluster.membership.SiteState.Report;
 import io.herald.cluster.node.NodeActors;
 import io.herald.cluster.runtime.NodeClock;
 import io.herald.cluster.runtime.NodeRuntime;
+import io.herald.common.concurrent.Failures;
 import io.herald.common.file.DurableFile;
 import io.herald.common.file.FileStatus;
 import io.herald.config.Endpoint;
@@ -312,8 +312,7 @@ public final class SiteAgreement {
       obstacle = unfinishedWork(save().phase());
     } catch (IOException | RuntimeException failure) {
       obstacle =
-          Optional.of(
-              "a write has failed: " + FileErrors.describe(BrokerException.unwrap(failure)));
+          Optional.of("a write has failed: " + FileErrors.describe(Failures.unwrap(failure)));
     }
     worked(obstacle);
   }
