@@ -416,14 +416,17 @@ final class SimulatedFollower {
 
   /**
    * The newest point stays, and so does the newest one that had ended {@link #keep} before it and
-   * has a number to itself. A failed write can leave two points with one number.
+   * has a number to itself. A failed write can leave two points with one number, or a newer point
+   * that the follower does not know of, and for which it therefore deletes nothing.
    */
   private boolean hasExpirablePoint() throws IOException {
     List<PointKey> all = destination().points();
-    return all.stream()
+    List<PointKey> known = all.stream().filter(it -> it.beganMillis() <= newestBegan).toList();
+    return known.stream()
         .skip(1)
-        .limit(Math.max(0, all.size() - 2))
-        .filter(it -> it.endedMillis() <= all.get(all.size() - 1).endedMillis() - keep.toMillis())
+        .limit(Math.max(0, known.size() - 2))
+        .filter(
+            it -> it.endedMillis() <= known.get(known.size() - 1).endedMillis() - keep.toMillis())
         .anyMatch(it -> all.stream().filter(other -> other.number() == it.number()).count() == 1);
   }
 
