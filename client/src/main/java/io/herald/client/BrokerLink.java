@@ -125,9 +125,13 @@ final class BrokerLink extends Link implements Connection.Handler {
    * elsewhere.
    */
   private boolean isIdle() {
+    return outboxBytes() == 0;
+  }
+
+  private long outboxBytes() {
     lock.lock();
     try {
-      return outbox.bytes() == 0;
+      return outbox.bytes();
     } finally {
       lock.unlock();
     }
@@ -213,14 +217,13 @@ final class BrokerLink extends Link implements Connection.Handler {
   public void fill(CommandBuffer out) {
     Connection open = connection;
     boolean takesHeaders = open != null && open.supportsHeaders();
+    boolean isNsqd = open != null && !takesHeaders;
     List<Batch> next;
     List<Batch> unsupported = new ArrayList<>(0);
     lock.lock();
     try {
       next =
-          open == null || takesHeaders
-              ? outbox.nextWrite()
-              : outbox.nextWrite(it -> it.last().publication.replaces() && unsupported.add(it));
+          outbox.nextWrite(it -> isNsqd && it.last().publication.replaces() && unsupported.add(it));
       unsupported.forEach(batch -> buffer.release(batch.bytes));
     } finally {
       lock.unlock();
@@ -331,12 +334,7 @@ final class BrokerLink extends Link implements Connection.Handler {
 
   @Override
   public boolean hasLittleToWrite() {
-    lock.lock();
-    try {
-      return outbox.bytes() <= LITTLE_BYTES;
-    } finally {
-      lock.unlock();
-    }
+    return outboxBytes() <= LITTLE_BYTES;
   }
 
   @Override

@@ -41,8 +41,7 @@ final class CommandBuffer {
 
   /** Appends a command without a body; {@code text} must end in LF. */
   void line(String text) {
-    byte[] line = text.getBytes(US_ASCII);
-    room(line.length).put(line);
+    bytes(text.getBytes(US_ASCII));
   }
 
   void bytes(byte[] some) {

@@ -81,12 +81,9 @@ final class Outbox {
     return queue.isReady;
   }
 
-  /** The batches to write now, retries first. From now on, they count as unanswered. */
-  List<Batch> nextWrite() {
-    return nextWrite(batch -> false);
-  }
-
-  /** Like {@link #nextWrite()}, but drops the batches for which {@code isDropped} returns true. */
+  /**
+   * The batches to write now, retries first, except those to drop. They then count as unanswered.
+   */
   List<Batch> nextWrite(Predicate<Batch> isDropped) {
     List<Batch> next = new ArrayList<>();
     int size = 0;

@@ -19,7 +19,9 @@ class OutboxTest {
   }
 
   private List<List<Pending>> write() {
-    return outbox.nextWrite().stream().map(batch -> List.copyOf(batch.messages)).toList();
+    return outbox.nextWrite(any -> false).stream()
+        .map(batch -> List.copyOf(batch.messages))
+        .toList();
   }
 
   private Batch writeOne() {
@@ -71,7 +73,7 @@ class OutboxTest {
     avoidPartitionOf(batch);
     outbox.retryFirst();
 
-    assertThat(outbox.nextWrite()).containsExactly(batch);
+    assertThat(outbox.nextWrite(any -> false)).containsExactly(batch);
     assertThat(batch.key).isNotEqualTo(key);
   }
 
