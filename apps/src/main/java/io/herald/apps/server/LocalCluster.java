@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 
 /** Supervises the nodes of {@code herald cluster local}, and reports what happens to them. */
 final class LocalCluster {
@@ -237,7 +236,7 @@ final class LocalCluster {
   private String servers() {
     return nodes.stream()
         .map(node -> node.settings().http().httpAddress().toString())
-        .collect(Collectors.joining(","));
+        .collect(joining(","));
   }
 
   private void report(String event) {

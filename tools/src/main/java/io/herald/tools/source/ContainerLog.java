@@ -136,10 +136,8 @@ final class ContainerLog implements LineJoiner {
       throws IOException {
     List<Line> pieces = new ArrayList<>();
     long[] found = {0};
-    LineSplitter splitter =
-        new LineSplitter(
-                new byte[] {'\n'}, new LineBuffer(LOOKAHEAD_BYTES + Line.BYTES_MAX, false), 0)
-            .withReturn(new byte[] {'\r'});
+    LineBuffer buffer = new LineBuffer(LOOKAHEAD_BYTES + Line.BYTES_MAX, false);
+    LineSplitter splitter = new LineSplitter(new byte[] {'\n'}, new byte[] {'\r'}, buffer, 0);
     LineSplitter.Lines collect =
         (from, next, line) -> {
           Line part = found[0] == 0 ? Line.of(line) : null;

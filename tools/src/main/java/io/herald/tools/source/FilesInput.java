@@ -17,7 +17,6 @@ import io.herald.tools.pipe.Input;
 import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.TopicPattern;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
@@ -382,8 +381,7 @@ public final class FilesInput implements Input {
       for (FilePosition position : positions) {
         text.append(JSON.writeValueAsString(position)).append('\n');
       }
-      DurableFile.replaceWithoutDirectorySync(
-          file, text.toString().getBytes(StandardCharsets.UTF_8));
+      DurableFile.replaceWithoutDirectorySync(file, text.toString().getBytes(UTF_8));
       written = positions;
     }
 

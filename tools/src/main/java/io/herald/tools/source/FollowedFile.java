@@ -331,10 +331,6 @@ final class FollowedFile {
     return fingerprint;
   }
 
-  private boolean isUnknown() {
-    return fingerprint.isEmpty();
-  }
-
   /**
    * Whether the file was written to since the previous scan. If so, it may have been copied,
    * truncated, and rewritten with identical known content, such as a header or nothing at all.
@@ -388,7 +384,7 @@ final class FollowedFile {
   boolean mayBeLost() {
     boolean wasCurrent = !wasSeen && !isRotated();
     return !isComplete
-        && !isUnknown()
+        && !fingerprint.isEmpty()
         && (wasCurrent || unreadBytes() > 0 || FileText.isCompressed(path));
   }
 
@@ -416,7 +412,7 @@ final class FollowedFile {
    * recognized anyway.
    */
   boolean isForgettable() {
-    return isFormer() || isUnknown();
+    return isFormer() || fingerprint.isEmpty();
   }
 
   /** Stops following the file, unless it reappears. */
@@ -548,7 +544,7 @@ final class FollowedFile {
       recent = in.readNBytes((int) (from - before));
     } else {
       FileText text = FileText.of(channel);
-      fingerprint = isUnknown() ? Fingerprint.of(text, channel.size()) : fingerprint;
+      fingerprint = fingerprint.isEmpty() ? Fingerprint.of(text, channel.size()) : fingerprint;
       first = text.read(0, (int) Math.min(Fingerprint.HEAD_BYTES, fingerprint.length()));
       byte[] last = text.read(before, (int) (from - before));
       if (isReplaced()) {
@@ -730,7 +726,7 @@ final class FollowedFile {
     }
     ExistingFile there = ExistingFile.at(path);
     if (there == null || !there.key().equals(key)) {
-      reader.end(new Unsent());
+      reader.abandon(new Messages(List.of()), "the pipe stopped before the line had ended");
       readTo = reader.readTo();
       isComplete = true;
     }
@@ -798,22 +794,6 @@ final class FollowedFile {
       crc.update(line);
       String lineId = id + "-" + Long.toHexString(from) + "-" + Long.toHexString(crc.getValue());
       items.add(new Item(topic, lineId, LineIntake.now(), 1, "", headers(), line, receipt, false));
-    }
-
-    @Override
-    public void reject(long from, long next, Rejects.Content line, String reason) {
-      target.feed().countRejected();
-      pending(from, next, null).save(line, reason);
-    }
-  }
-
-  /** Saves messages as rejected lines, because the output may accept no more. */
-  private final class Unsent implements LineReader.Messages {
-    @Override
-    public void add(long from, long next, byte[] line) {
-      if (line != null) {
-        reject(from, next, out -> out.write(line), "the pipe stopped before the line had ended");
-      }
     }
 
     @Override

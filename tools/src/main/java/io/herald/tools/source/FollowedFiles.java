@@ -18,6 +18,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.apache.commons.io.function.IORunnable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -151,9 +152,7 @@ final class FollowedFiles implements AutoCloseable {
   }
 
   private List<FollowedFile> files() {
-    List<FollowedFile> files = new ArrayList<>(logs.size());
-    logs.values().forEach(log -> log.files().forEach(files::add));
-    return files;
+    return logs.values().stream().flatMap(log -> log.files().stream()).toList();
   }
 
   /**
@@ -226,7 +225,7 @@ final class FollowedFiles implements AutoCloseable {
       if (!log.isCopied()) {
         open(log);
       }
-      if (log.hasOpenFile()) {
+      if (log.files().stream().anyMatch(FollowedFile::isOpen)) {
         active.add(log);
       }
     }
@@ -252,12 +251,8 @@ final class FollowedFiles implements AutoCloseable {
     }
   }
 
-  private interface Attempt {
-    void run() throws IOException;
-  }
-
   /** Logs a failure once; the next scan retries. */
-  private void attempt(Path path, Attempt attempt) {
+  private void attempt(Path path, IORunnable attempt) {
     try {
       attempt.run();
     } catch (NoSuchFileException e) {

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import org.apache.commons.io.function.IOFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -56,7 +57,8 @@ final class FollowedLog {
    * @param now when the scan started
    * @param previous when the previous scan started; "never" on the very first run
    * @param skipsOld whether existing content is skipped
-   * @param owners decides to which log a numbered file such as app-1.log belongs
+   * @param owners decides to which log a numbered file such as app-1.log belongs; it returns null
+   *     if no log has a claim to the file
    */
   record Scan(
       FilePatterns patterns,
@@ -64,18 +66,12 @@ final class FollowedLog {
       Instant now,
       Instant previous,
       boolean skipsOld,
-      Owners owners) {
+      IOFunction<ExistingFile, FollowedLog> owners) {
     /** The file's name as matched by a pattern; null if no pattern matches it. */
     Path name(ExistingFile file) {
       ExistingFile found = matching.get(file.key());
       return found == null ? null : found.path();
     }
-  }
-
-  @FunctionalInterface
-  interface Owners {
-    /** Null if no log has a claim to the file. */
-    FollowedLog of(ExistingFile file) throws IOException;
   }
 
   /**
@@ -167,15 +163,6 @@ final class FollowedLog {
   /** Whether reading will continue in a copy of this file. */
   boolean hasCopyOf(FollowedFile file) {
     return awaited.contains(file);
-  }
-
-  boolean hasOpenFile() {
-    for (FollowedFile file : files) {
-      if (file.isOpen()) {
-        return true;
-      }
-    }
-    return false;
   }
 
   /** Whether no file has moved or been added. */
@@ -295,7 +282,7 @@ final class FollowedLog {
     }
     List<ExistingFile> members = new ArrayList<>();
     for (ExistingFile each : named) {
-      if (!RotatedName.isNumbered(each.name()) || equals(scan.owners().of(each))) {
+      if (!RotatedName.isNumbered(each.name()) || equals(scan.owners().apply(each))) {
         members.add(each);
       }
     }
@@ -338,7 +325,7 @@ final class FollowedLog {
       return plain.size() > 1;
     }
     ExistingFile copy = plain.get(0);
-    FollowedLog owner = scan.owners().of(copy);
+    FollowedLog owner = scan.owners().apply(copy);
     return named.stream().noneMatch(this::hasStem)
         || (owner != null
             && !equals(owner)

@@ -10,7 +10,7 @@ import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Option;
 
 /** Applies {@code --max-line} to the buffers of one file or connection. Not thread-safe. */
-final class LineLimit implements AutoCloseable {
+final class LineLimit implements LineBuffer.Overflow, AutoCloseable {
   private static final Logger LOG = LoggerFactory.getLogger(LineLimit.class);
   private static final int ARRAY_MAX = Integer.MAX_VALUE - 8;
 
@@ -75,26 +75,24 @@ final class LineLimit implements AutoCloseable {
    */
   LineBuffer buffer(int unit, int overhead) {
     int bytesMax = (int) Math.min(ARRAY_MAX, (long) unit * options.lineMax + overhead);
-    LineBuffer buffer = new LineBuffer(bytesMax, options.action == Action.TRUNCATE, new Overflow());
+    LineBuffer buffer = new LineBuffer(bytesMax, options.action == Action.TRUNCATE, this);
     buffers.add(buffer);
     return buffer;
   }
 
-  private final class Overflow implements LineBuffer.Overflow {
-    @Override
-    public LongLine begin() {
-      return options.action == Action.REJECT ? new LongLine(options.collectedBytes) : null;
-    }
+  @Override
+  public LongLine begin() {
+    return options.action == Action.REJECT ? new LongLine(options.collectedBytes) : null;
+  }
 
-    @Override
-    public void end(LongLine line) {
-      last = line;
-      if (line == null) {
-        long count = options.shortened.incrementAndGet();
-        if (options.warnings.allows(System.nanoTime())) {
-          String fate = options.action == Action.SKIP ? "skipped" : "truncated";
-          LOG.warn("{}: a line longer than --max-line was {} ({} so far)", source, fate, count);
-        }
+  @Override
+  public void end(LongLine line) {
+    last = line;
+    if (line == null) {
+      long count = options.shortened.incrementAndGet();
+      if (options.warnings.allows(System.nanoTime())) {
+        String fate = options.action == Action.SKIP ? "skipped" : "truncated";
+        LOG.warn("{}: a line longer than --max-line was {} ({} so far)", source, fate, count);
       }
     }
   }

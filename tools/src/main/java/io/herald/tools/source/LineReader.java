@@ -17,6 +17,7 @@ final class LineReader {
   private final LineSplitter splitter;
   private final LineJoiner joiner;
   private final LineBuffer converted;
+  private String abandonedBecause; // null while messages are delivered
 
   /**
    * Creates a reader that starts at the offset {@code from}.
@@ -29,8 +30,7 @@ final class LineReader {
     this.limit = limit;
     this.joiner = joiner;
     this.converted = limit.buffer();
-    this.splitter =
-        new LineSplitter(encoding.lineFeed(), raw, from).withReturn(encoding.carriageReturn());
+    this.splitter = new LineSplitter(encoding.lineFeed(), encoding.carriageReturn(), raw, from);
   }
 
   /** Adds bytes, which must end on a character boundary. */
@@ -68,10 +68,12 @@ final class LineReader {
 
   private void addRecord(long from, long next, byte[] record, Messages messages) {
     try (LongLine whole = record == null ? limit.take() : null) {
-      if (whole == null) {
-        messages.add(from, next, record);
-      } else {
+      if (whole != null) {
         messages.reject(from, next, whole, LineLimit.REASON);
+      } else if (abandonedBecause == null) {
+        messages.add(from, next, record);
+      } else if (record != null) {
+        messages.reject(from, next, out -> out.write(record), abandonedBecause);
       }
     }
   }
@@ -80,6 +82,12 @@ final class LineReader {
   void end(Messages messages) {
     splitter.end((from, next, line) -> addLine(from, next, line, messages));
     endRecord(messages);
+  }
+
+  /** Stops reading permanently, and rejects what {@link #end} would deliver. */
+  void abandon(Messages messages, String reason) {
+    abandonedBecause = reason;
+    end(messages);
   }
 
   void endRecord(Messages messages) {

@@ -17,27 +17,22 @@ final class LineSplitter {
   }
 
   private final byte[] delimiter;
+  private final byte[] carriageReturn; // null if it is an ordinary character
   private final LineBuffer buffer;
   private long lineFrom;
   private long at;
-  private byte[] carriageReturn; // null if it is an ordinary character
   private boolean hasReturn; // held back, because it may be part of the line ending
 
   /**
    * {@code delimiter} must be as long as the smallest character and must not occur within any other
-   * character.
+   * character. A {@code carriageReturn} of the same length is part of the line ending.
    */
-  LineSplitter(byte[] delimiter, LineBuffer buffer, long offset) {
+  LineSplitter(byte[] delimiter, byte[] carriageReturn, LineBuffer buffer, long offset) {
     this.delimiter = delimiter;
+    this.carriageReturn = carriageReturn;
     this.buffer = buffer;
     this.at = offset;
     this.lineFrom = offset;
-  }
-
-  /** Treats this character, which is as long as the delimiter, as part of the line ending. */
-  LineSplitter withReturn(byte[] character) {
-    carriageReturn = character;
-    return this;
   }
 
   /** Adds {@code length} bytes, which end on a character boundary unless they are the last. */

@@ -59,7 +59,7 @@ public final class StdinInput implements Input {
   private LineIntake intake;
   private LineReader reader; // null before the first bytes and after the last
   private final List<Item> items = new ArrayList<>(); // guarded by this, as is the reader
-  private final Messages messages = new Messages(true);
+  private final Messages messages = new Messages();
   private volatile long lastReadNanos;
 
   public StdinInput() {
@@ -134,7 +134,7 @@ public final class StdinInput implements Input {
   /** Stops reading. Part of a line is left only if the input has not ended. */
   private synchronized void end() {
     offer(() -> reader.endRecord(messages));
-    offer(() -> reader.end(new Messages(false)));
+    offer(() -> reader.abandon(messages, "reading stopped within it"));
     reader = null;
   }
 
@@ -161,18 +161,10 @@ public final class StdinInput implements Input {
   }
 
   private final class Messages implements LineReader.Messages {
-    private final boolean areWhole;
-
-    Messages(boolean areWhole) {
-      this.areWhole = areWhole;
-    }
-
     @Override
     public void add(long from, long next, byte[] message) {
-      if (message != null && areWhole) {
+      if (message != null) {
         items.add(intake.item(topic, message, message));
-      } else if (message != null) {
-        intake.reject(out -> out.write(message), "reading stopped within it");
       }
     }
 

@@ -2,6 +2,7 @@ package io.herald.tools.source;
 
 import static io.herald.tools.pipe.PartOptions.require;
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.apache.commons.io.IOUtils.closeQuietly;
 
 import io.herald.client.ClientSettings;
 import io.herald.client.TlsFiles;
@@ -17,6 +18,7 @@ import io.herald.tools.pipe.Item;
 import io.herald.tools.pipe.Step.Concealment;
 import io.herald.tools.pipe.TopicPattern;
 import io.herald.tools.step.JsonBody;
+import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetSocketAddress;
@@ -45,8 +47,10 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
+import org.apache.commons.io.function.IOConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine.Command;
@@ -146,7 +150,7 @@ public final class SyslogInput implements Input {
   @Mixin private LineOptions options;
 
   private final Set<Socket> senders = ConcurrentHashMap.newKeySet();
-  private final List<AutoCloseable> listeners = new ArrayList<>();
+  private final List<Closeable> listeners = new ArrayList<>();
   private final List<InetSocketAddress> addresses = new ArrayList<>();
   private final ZoneId zone = ZoneId.systemDefault();
   private final LogLimit warnings = new LogLimit(Duration.ofSeconds(30));
@@ -180,14 +184,10 @@ public final class SyslogInput implements Input {
     }
   }
 
-  private interface Listener {
-    void open(InetSocketAddress address) throws IOException;
-  }
-
-  private static void listen(String option, HostPort address, Listener listener)
-      throws IOException {
+  private static void listen(
+      String option, HostPort address, IOConsumer<InetSocketAddress> listener) throws IOException {
     try {
-      listener.open(address.toListen());
+      listener.accept(address.toListen());
     } catch (IOException e) {
       throw new IOException(
           "cannot listen on " + option + "=" + address + ": " + e.getMessage(), e);
@@ -204,10 +204,7 @@ public final class SyslogInput implements Input {
     try {
       trust = trust();
     } catch (IOException e) {
-      if (warnings.allows(System.nanoTime())) {
-        LOG.warn(
-            "cannot use the renewed certificate, keeping the previous one: {}", e.getMessage());
-      }
+      warn("cannot use the renewed certificate, keeping the previous one: {}", e.getMessage());
     }
     SSLSocket socket = (SSLSocket) trust.getSocketFactory().createSocket(plain, null, true);
     socket.setNeedClientAuth(clientAuthority != null);
@@ -215,6 +212,12 @@ public final class SyslogInput implements Input {
     TlsFiles.handshake(socket);
     plain.setSoTimeout(0);
     return socket;
+  }
+
+  private void warn(String format, Object... arguments) {
+    if (warnings.allows(System.nanoTime())) {
+      LOG.warn(format, arguments);
+    }
   }
 
   private SSLContext trust() throws IOException {
@@ -283,12 +286,10 @@ public final class SyslogInput implements Input {
       try {
         Socket sender = listener.accept();
         if (senders.size() >= connectionsMax) {
-          if (warnings.allows(System.nanoTime())) {
-            LOG.warn(
-                "rejected a connection from {}: the limit of {} is reached (--max-connections)",
-                sender.getRemoteSocketAddress(),
-                connectionsMax);
-          }
+          warn(
+              "rejected a connection from {}: the limit of {} is reached (--max-connections)",
+              sender.getRemoteSocketAddress(),
+              connectionsMax);
           sender.close();
           continue;
         }
@@ -296,12 +297,10 @@ public final class SyslogInput implements Input {
         new DaemonThread("herald-syslog-tcp").start(() -> read(sender, isEncrypted));
       } catch (IOException e) {
         if (!listener.isClosed()) { // such as too many open files
-          if (warnings.allows(System.nanoTime())) {
-            LOG.warn(
-                "cannot accept connections at {}: {}",
-                listener.getLocalSocketAddress(),
-                e.toString());
-          }
+          warn(
+              "cannot accept connections at {}: {}",
+              listener.getLocalSocketAddress(),
+              e.toString());
           LockSupport.parkNanos(ACCEPT_PAUSE_NANOS);
         }
       }
@@ -312,9 +311,7 @@ public final class SyslogInput implements Input {
     try (plain) {
       read(isEncrypted ? encrypted(plain) : plain);
     } catch (IOException e) {
-      if (warnings.allows(System.nanoTime())) {
-        LOG.warn("rejected {}: {}", plain.getRemoteSocketAddress(), e.getMessage());
-      }
+      warn("rejected {}: {}", plain.getRemoteSocketAddress(), e.getMessage());
     }
     senders.remove(plain);
   }
@@ -444,18 +441,10 @@ public final class SyslogInput implements Input {
 
   @Override
   public void close(Duration timeout) {
-    listeners.forEach(SyslogInput::close);
-    senders.forEach(SyslogInput::close);
+    Stream.concat(listeners.stream(), senders.stream())
+        .forEach(each -> closeQuietly(each, e -> LOG.debug("already closed: {}", e.toString())));
     if (intake != null) {
       intake.close(timeout);
-    }
-  }
-
-  private static void close(AutoCloseable open) {
-    try {
-      open.close();
-    } catch (Exception e) {
-      LOG.debug("already closed: {}", e.toString());
     }
   }
 }

@@ -57,7 +57,7 @@ class ContainerLogFuzzTest extends FuzzTarget {
           log.add(from, next, line, records);
         };
     LineSplitter splitter =
-        new LineSplitter(new byte[] {'\n'}, new LineBuffer(BYTES_MAX, false), 0);
+        new LineSplitter(new byte[] {'\n'}, null, new LineBuffer(BYTES_MAX, false), 0);
     splitter.add(input, input.length, lines);
     splitter.end(lines);
     log.end(records);

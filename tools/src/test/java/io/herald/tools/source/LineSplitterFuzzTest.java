@@ -25,8 +25,7 @@ class LineSplitterFuzzTest extends FuzzTarget {
         (from, next, line) ->
             lines.add(new Line(from, next, line == null ? null : new String(line, ISO_8859_1)));
     LineSplitter splitter =
-        new LineSplitter(new byte[] {'\n'}, new LineBuffer(BYTES_MAX, false), 0)
-            .withReturn(new byte[] {'\r'});
+        new LineSplitter(new byte[] {'\n'}, new byte[] {'\r'}, new LineBuffer(BYTES_MAX, false), 0);
     chunks(input).forEach(chunk -> splitter.add(chunk, chunk.length, collect));
     splitter.end(collect);
     assertThat(lines).isEqualTo(naiveLines(new String(input, ISO_8859_1)));

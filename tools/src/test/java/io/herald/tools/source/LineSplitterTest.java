@@ -29,7 +29,7 @@ class LineSplitterTest {
   void linesDoNotDependOnChunkBoundaries() {
     for (int piece = 1; piece < 12; piece++) {
       lines.clear();
-      LineSplitter splitter = new LineSplitter(LINE_FEED, new LineBuffer(100, true), 1_000);
+      LineSplitter splitter = new LineSplitter(LINE_FEED, null, new LineBuffer(100, true), 1_000);
       split(splitter, "one\n\ntwo\nunfinished", piece);
       assertThat(lines).containsExactly("1000-1004 one", "1005-1009 two");
       assertThat(splitter.lineFrom()).isEqualTo(1009);
@@ -41,12 +41,12 @@ class LineSplitterTest {
 
   @Test
   void aLineThatIsTooLongIsTruncatedOrSkipped() {
-    split(new LineSplitter(LINE_FEED, new LineBuffer(3, true), 0), "abc\nabcdef\nx\n", 2);
+    split(new LineSplitter(LINE_FEED, null, new LineBuffer(3, true), 0), "abc\nabcdef\nx\n", 2);
     assertThat(lines).containsExactly("0-4 abc", "4-11 abc", "11-13 x");
 
     lines.clear();
     LineBuffer rejecting = new LineBuffer(3, false);
-    split(new LineSplitter(LINE_FEED, rejecting, 0), "abc\nabcdef\nx\n", 2);
+    split(new LineSplitter(LINE_FEED, null, rejecting, 0), "abc\nabcdef\nx\n", 2);
     assertThat(lines).containsExactly("0-4 abc", "4-11 rejected", "11-13 x");
   }
 
@@ -54,8 +54,9 @@ class LineSplitterTest {
   void onlyTheCarriageReturnAtTheEndOfALineIsRemoved() {
     for (int piece = 1; piece < 12; piece++) {
       lines.clear();
-      LineSplitter splitter = new LineSplitter(LINE_FEED, new LineBuffer(3, false), 0);
-      split(splitter.withReturn(new byte[] {'\r'}), "one\r\n\r\na\rb\r\nc\n", piece);
+      LineSplitter splitter =
+          new LineSplitter(LINE_FEED, new byte[] {'\r'}, new LineBuffer(3, false), 0);
+      split(splitter, "one\r\n\r\na\rb\r\nc\n", piece);
       assertThat(lines).containsExactly("0-5 one", "7-12 a\rb", "12-14 c");
     }
   }

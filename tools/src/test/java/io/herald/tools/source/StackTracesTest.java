@@ -22,7 +22,8 @@ class StackTracesTest {
     LineLimit.Options options = new LineLimit.Options();
     PartOptions.commandLine(options).parseArgs("--max-line=1000", "--long-lines=skip");
     RecordJoiner joiner = new RecordJoiner(first, linesMax, new LineLimit(options, "a test"));
-    LineSplitter splitter = new LineSplitter(new byte[] {'\n'}, new LineBuffer(100, false), 0);
+    LineSplitter splitter =
+        new LineSplitter(new byte[] {'\n'}, null, new LineBuffer(100, false), 0);
     byte[] bytes = text.getBytes(UTF_8);
     splitter.add(bytes, bytes.length, (from, next, line) -> joiner.add(from, next, line, found));
     joiner.end(found);
