@@ -95,7 +95,7 @@ final class TrainingRun {
       try {
         use(replicas.get(i).running(), replicas.get((i + 1) % REPLICAS).running());
       } catch (IOException election) {
-        election.printStackTrace(); // the caches are still useful, though less complete
+        System.err.println("The caches will be less complete: " + election);
       }
     }
     replicas.get(0).drain().join();
@@ -103,7 +103,7 @@ final class TrainingRun {
 
   /** Unused addresses whose next ports, which Raft takes, are unused too. */
   private static List<String> clusterAddresses() throws IOException {
-    InetAddress host = InetAddress.getByName("127.0.0.1");
+    InetAddress host = InetAddress.getLoopbackAddress();
     List<ServerSocket> held = new ArrayList<>();
     List<String> addresses = new ArrayList<>();
     while (addresses.size() < REPLICAS) {
