@@ -80,7 +80,8 @@ class SuperviseIT {
   void anInvalidCommandLineIsNotRetried() throws Exception {
     try (Fork herald = start("200m", "--node-id=9999")) {
       assertThat(herald.exitCode()).isEqualTo(2);
-      assertThat(herald.errors()).hasSize(1);
+      // The first use of a build also says that it creates the startup caches.
+      assertThat(herald.errors()).filteredOn(line -> !line.startsWith("Optimizing")).hasSize(1);
     }
   }
 
