@@ -28,7 +28,7 @@ final class Batch {
 
   /** Writes the command, without what the broker does not support. */
   void write(CommandBuffer out, boolean takesHeaders, boolean takesTimestamps) {
-    boolean isExtended = takesHeaders && messages.stream().anyMatch(Pending::hasHeaders);
+    boolean isExtended = takesHeaders && hasHeaders();
     String target = (isExtended ? "_EXT " : " ") + queue.topic;
     String times = takesTimestamps && last().hasTimestamp() ? timestamps() : "";
     String rest = options + times + reminderOptions(takesHeaders) + "\n";
@@ -68,6 +68,15 @@ final class Batch {
     }
     Duration left = Duration.between(Instant.now(), only.dueAt().get());
     return left.isNegative() ? Duration.ZERO : left;
+  }
+
+  private boolean hasHeaders() {
+    for (Pending message : messages) {
+      if (message.hasHeaders()) {
+        return true;
+      }
+    }
+    return false;
   }
 
   private String timestamps() {

@@ -7,11 +7,11 @@ import io.herald.protocol.message.DedupKey;
 import java.net.URLEncoder;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 
 /**
  * Chooses the deduplication keys of a {@link Producer}'s batches. Such a key selects the partition,
@@ -97,17 +97,26 @@ final class BatchKeys {
   /** Moves the messages of expired batches to {@code expired}. */
   void expire(long now, List<Pending> expired) {
     for (Avoided avoid : avoided.values()) {
-      avoid.waiting.removeIf(
-          batch -> batch.last().isExpired(now) && expired.addAll(batch.messages));
+      for (Iterator<Batch> it = avoid.waiting.iterator(); it.hasNext(); ) {
+        Batch batch = it.next();
+        if (batch.last().isExpired(now)) {
+          it.remove();
+          expired.addAll(batch.messages);
+        }
+      }
     }
   }
 
   /** Stops avoiding the partitions that are due for a probe, and returns their batches. */
   List<Batch> takeDue(long now) {
-    Predicate<Avoided> isDue = avoid -> now - avoid.endNanos >= 0;
-    List<Batch> due =
-        avoided.values().stream().filter(isDue).flatMap(each -> each.waiting.stream()).toList();
-    avoided.values().removeIf(isDue);
+    List<Batch> due = new ArrayList<>();
+    for (Iterator<Avoided> it = avoided.values().iterator(); it.hasNext(); ) {
+      Avoided avoid = it.next();
+      if (now - avoid.endNanos >= 0) {
+        it.remove();
+        due.addAll(avoid.waiting);
+      }
+    }
     return due;
   }
 

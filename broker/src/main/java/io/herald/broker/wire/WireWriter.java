@@ -7,8 +7,6 @@ import io.herald.persistence.serialization.PackedMessages;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Consumer;
-import java.util.function.IntSupplier;
 
 /**
  * Writes one inter-node message: a head with the small components, followed by the message data.
@@ -28,7 +26,35 @@ public final class WireWriter extends VarintWriter {
   private final ActorRefResolver refs;
   private final List<Bulk> bulk = new ArrayList<>(1);
 
-  private record Bulk(IntSupplier sizeBytes, Consumer<ByteBuffer> write) {}
+  interface Bulk {
+    int sizeBytes();
+
+    public void writeTo(ByteBuffer out);
+  }
+
+  private record Frames(FrameSlice slice) implements Bulk {
+    @Override
+    public int sizeBytes() {
+      return slice.sizeBytes();
+    }
+
+    @Override
+    public void writeTo(ByteBuffer out) {
+      out.put(slice.array(), slice.from(), slice.sizeBytes());
+    }
+  }
+
+  private record Bodies(byte[] frames, int count) implements Bulk {
+    @Override
+    public int sizeBytes() {
+      return PackedMessages.bodiesBytes(frames, 0, count);
+    }
+
+    @Override
+    public void writeTo(ByteBuffer out) {
+      PackedMessages.writeBodies(frames, 0, count, out);
+    }
+  }
 
   public WireWriter(ActorRefResolver refs) {
     this.refs = refs;
@@ -40,22 +66,18 @@ public final class WireWriter extends VarintWriter {
 
   /** Appends messages to the message data, omitting each frame's message ID and timestamp. */
   public void newFrames(byte[] frames, int count) {
-    bulk.add(
-        new Bulk(
-            () -> PackedMessages.bodiesBytes(frames, 0, count),
-            out -> PackedMessages.writeBodies(frames, 0, count, out)));
+    bulk.add(new Bodies(frames, count));
   }
 
   /** Appends a slice's frames to the message data, without marking where the slice ends. */
   public void frames(FrameSlice slice) {
-    bulk.add(
-        new Bulk(slice::sizeBytes, out -> out.put(slice.array(), slice.from(), slice.sizeBytes())));
+    bulk.add(new Frames(slice));
   }
 
   @Override
   public byte[] toByteArray() {
     byte[] headBytes = super.toByteArray();
-    int bulkBytes = bulk.stream().mapToInt(it -> it.sizeBytes.getAsInt()).reduce(0, Math::addExact);
+    int bulkBytes = bulk.stream().mapToInt(Bulk::sizeBytes).reduce(0, Math::addExact);
     byte[] bytes = new byte[HEAD_LENGTH_BYTES + headBytes.length + bulkBytes];
     write(headBytes, ByteBuffer.wrap(bytes));
     return bytes;
@@ -73,6 +95,6 @@ public final class WireWriter extends VarintWriter {
     out.put((byte) (length >> 8));
     out.put((byte) length);
     out.put(headBytes);
-    bulk.forEach(messages -> messages.write.accept(out));
+    bulk.forEach(messages -> messages.writeTo(out));
   }
 }
